@@ -8,7 +8,7 @@ PYTHON_VERSIONS := 3.10 3.14
 PYTHON_TEST     := httpx pyjwt pytest 'pydantic>=2'
 PYTHON_ENV      := STATUSWIRE_BIN=$(CURDIR)/$(BIN) PYTHONPATH=$(CURDIR)/python/src
 # Stages of both check and check-python, the longest first.
-PYTHON_STAGES   := test-python-current test-python-assistant test-python-install lint-python
+PYTHON_STAGES   := test-python-current test-python-models test-python-assistant test-python-install lint-python
 WHEEL_DIR       ?= $(CURDIR)/bin/python
 
 PYTHON_PACKAGES := python=3.12 $(PYTHON_TEST) ruff=0.16 mypy=1.20 hatchling python-build pip \
@@ -18,6 +18,15 @@ PYTHON_STAMP    := $(PYTHON_TOOLS)/packages-$(firstword $(shell echo $(PYTHON_PA
 
 $(PYTHON_STAMP):
 	@$(call conda-install,$(PYTHON_TOOLS),$(PYTHON_PACKAGES))
+	@touch $@
+
+# The models' SDKs have an environment of their own, so that their pins hold back no framework.
+MODEL_PACKAGES := python=3.12 $(PYTHON_TEST) openai 'anthropic>=1' google-genai mistralai ollama-python boto3 langchain-openai 'langgraph>=1.1'
+MODEL_TOOLS    := $(PYTHON_TOOLS)-models
+MODEL_STAMP    := $(MODEL_TOOLS)/packages-$(firstword $(shell echo $(MODEL_PACKAGES) | cksum))
+
+$(MODEL_STAMP):
+	@$(call conda-install,$(MODEL_TOOLS),$(MODEL_PACKAGES))
 	@touch $@
 
 $(PYTHON_TOOLS)-%/bin/pytest:
@@ -49,8 +58,12 @@ lint-python: python-tools ## run ruff on all Python, and mypy on the package and
 .PHONY: test-python-current
 test-python-current: build python-tools redis $(STAMP)/test-page chromium
 	cd python && $(PYTHON_ENV) $(PYTHON_TOOLS)/bin/pytest -q tests/test_*.py tests/check_celery.py tests/check_gunicorn.py \
-		tests/check_frameworks.py tests/check_job_queues.py tests/check_openai.py \
+		tests/check_frameworks.py tests/check_job_queues.py \
 		tests/check_jobs_guide.py::test_the_application_works_while_statuswire_is_stopped
+
+.PHONY: test-python-models
+test-python-models: build $(MODEL_STAMP)
+	cd python && $(PYTHON_ENV) $(MODEL_TOOLS)/bin/pytest -q tests/check_models.py
 
 .PHONY: test-python-install
 test-python-install: build wheel

@@ -1,4 +1,4 @@
-"""job.stream reads how a model's stream ends. check_openai.py repeats this with OpenAI's SDK."""
+"""job.stream reads how a model's stream ends. check_models.py repeats the table behind the SDKs."""
 
 import asyncio
 import json
@@ -7,29 +7,36 @@ from types import SimpleNamespace
 from unittest.mock import MagicMock
 
 import pytest
+from model_table import FORMATS, check_table, requests_of
 from server import ROOT
 
-from statuswire import AsyncClient, StatuswireError
+from statuswire import AsyncClient, StatuswireError, StreamError
 
-APIS = json.loads((ROOT / "test" / "queue" / "model-streams.json").read_text())
-ENDINGS = json.loads((ROOT / "test" / "queue" / "model-endings.json").read_text())
-FORMATS = {name: format for name, format in ENDINGS["formats"].items() if not format.get("onlyJavaScript")}
-WHOLE_FORMATS = [name for name in FORMATS if FORMATS[name]["good"]]
+LOOKALIKES = json.loads((ROOT / "test" / "queue" / "model-lookalikes.json").read_text())
 
 
-def answer_of(name, reason=None, between=()):
-    """Has the text aa. Without a reason, it is cut."""
-    format = FORMATS[name]
-    end = json.loads(json.dumps(format["end"]).replace("REASON", reason)) if reason else []
-    return [*format["start"], format["token"], *between, format["token"], *end]
+def items_of(format, *stream):
+    return [item for request in requests_of(format, stream) for item in request]
+
+
+def chat(text, reason):
+    return items_of("chat", "begin", f"text {text}", f"end {reason}")
+
+
+TOKENS = {name: items_of(name, "text a")[0] for name in FORMATS}
+
+
+def cut_answer(name, between=()):
+    """Has the text aa."""
+    return [*items_of(name, "begin"), TOKENS[name], *between, TOKENS[name]]
+
+
+def whole_answer(name, between=()):
+    return [*cut_answer(name, between), *items_of(name, "end $stop")]
 
 
 def text_in(name):
-    return lambda item: "a" if item is FORMATS[name]["token"] else None
-
-
-def events_of(api, ending):
-    return [*APIS[api]["start"], *[APIS[api]["token"]] * 4, *APIS[api]["endings"].get(ending, [])]
+    return lambda item: "a" if item is TOKENS[name] else None
 
 
 def as_objects(events):
@@ -59,24 +66,56 @@ def streamed(request, server, sw, c):
     return run
 
 
-@pytest.mark.parametrize("api", APIS)
-def test_the_ending_decides_the_outcome(streamed, caplog, api):
-    for id, items in enumerate([events_of(api, "whole"), as_objects(events_of(api, "whole"))]):
-        run = streamed(id, items, require_end=True)
-        assert (run.state, run.result, run.parts, caplog.text) == ("completed", "aaaa", {"answer": "aaaa"}, "")
-    assert streamed("limited", events_of(api, "limited"), require_end=True).state == "completed"
-    assert "early" in caplog.text
-    assert "overloaded" in streamed("fails", events_of(api, "fails")).error
-    assert streamed("gives up", as_objects(events_of(api, "gives up")), text=lambda item: "b").state == "failed"
+@pytest.mark.parametrize("format", FORMATS)
+def test_every_case_has_the_tables_outcome(sw, c, format):
+    check_table(sw, c, format, lambda items: items)
 
 
-@pytest.mark.parametrize("api", APIS)
-def test_a_missing_ending_only_warns_unless_it_is_required(streamed, caplog, api):
-    assert "before its ending" in streamed("strict", events_of(api, "cut"), require_end=True).error
-    assert streamed("second", events_of(api, "whole") + events_of(api, "cut"), require_end=True).state == "failed"
-    assert not caplog.text
-    assert streamed("lenient", events_of(api, "cut")).state == "completed"
-    assert "require_end" in caplog.text
+def test_both_clients_report_a_cut_a_stop_and_a_gap(streamed):
+    assert "before its ending" in streamed("cut", cut_answer("chat")).error
+    assert streamed("lenient", cut_answer("chat"), require_end=False).result == "aa"
+    run = streamed("limited", chat("a", "tool_calls") + chat("b", "length"))
+    assert (run.result, run.parts) == ("a\n\nb", {"answer": "a\n\nb", "answer.stopped_early": "length: length"})
+    assert streamed("paused", chat("a", "pause_turn")).parts["answer.stopped_early"] == "pause: pause_turn"
+
+
+def test_what_the_run_says_about_a_stop_goes_with_the_parts_text(sw, c):
+    def work(job):
+        job.stream(chat("a", "length"), part="draft")
+        job.stream(chat("b", "length"))
+        job.replace("")
+        job.stream(chat("c", "stop"))
+
+    sw.job(c, "j", work)
+    parts = {"draft": "a", "draft.stopped_early": "length: length", "answer": "c", "answer.stopped_early": ""}
+    assert sw.get_run(c, "j").parts == parts
+
+
+@pytest.mark.parametrize(
+    "keep_text, reason, text, stop",
+    [(False, "length", "b", ""), (True, "length", "ab", "length: length"), (True, "pause_turn", "ab", "")],
+)
+def test_a_later_attempt_corrects_what_the_run_says_about_a_stop(sw, c, keep_text, reason, text, stop):
+    def work(job, items):
+        job.stream(items)
+        job.ask_and_release("Go on?", id="q")
+
+    sw.job(c, "j", lambda job: work(job, chat("a", reason)), keep_text=keep_text)
+    assert reason in sw.get_run(c, "j").parts["answer.stopped_early"]
+    sw.answer_run(c, "j", question="q", value="yes", user="alice")
+    sw.job(c, "j", lambda job: work(job, chat("b", "stop")), keep_text=keep_text)
+    assert sw.get_run(c, "j").parts == {"answer": text, "answer.stopped_early": stop}
+
+
+def test_no_gap_follows_the_works_own_text_or_an_ending_in_the_middle_of_one_reply(sw, c):
+    def work(job):
+        job.stream(chat("a", "stop"))
+        job.write(" and ")
+        job.stream({"id": "r", "choices": [{"delta": {"content": text}, "finish_reason": "stop"}]} for text in "bc")
+        return job.stream(chat("d", "stop"))
+
+    assert sw.job(c, "j", work) == "d"
+    assert sw.get_run(c, "j").parts["answer"] == "a and bc\n\nd"
 
 
 def test_strings_and_own_items_need_no_ending(streamed, caplog):
@@ -84,6 +123,7 @@ def test_strings_and_own_items_need_no_ending(streamed, caplog):
     assert streamed("strings", ["a", None, "b"]).result == "ab"
     assert streamed("own", own, text=lambda item: item["message"]).result == "ab"
     assert streamed("empty", []).state == "completed"
+    assert streamed("lookalikes", LOOKALIKES["own"], text=lambda item: "").state == "completed"
     assert not caplog.text
     assert streamed("nothing", [], require_end=True).state == "failed"
 
@@ -94,46 +134,17 @@ def test_an_applications_mock_of_a_chunk_is_no_failure(streamed):
 
 
 @pytest.mark.parametrize("name", FORMATS)
-def test_every_reason_but_the_good_ones_is_a_warning(streamed, caplog, name):
-    format = FORMATS[name]
-    for reason in format["good"]:
-        for id, items in enumerate([answer_of(name, reason), as_objects(answer_of(name, reason))]):
-            if id == 0 or name not in ("bedrock", "langchain"):  # their SDKs keep the dictionaries
-                assert (streamed(f"{reason} {id}", items, require_end=True).result, caplog.text) == ("aa", "")
-    for reason in format["early"]:
-        assert streamed(reason, answer_of(name, reason), require_end=True).result == "aa"
-        assert caplog.messages.pop().endswith(f"early, with the reason {reason}")
-    if "refusal" in format:
-        assert streamed("refused", answer_of(name, format["good"][0], [format["refusal"]])).result == "aa"
-        assert caplog.messages.pop().endswith("early, with the reason refusal")
+def test_an_item_that_resembles_a_models_neither_fails_ends_nor_cuts_an_answer(sw, c, caplog, name):
+    def read(id, items, **options):
+        return sw.job(c, id, lambda job: job.stream(items, **options))
 
-
-@pytest.mark.parametrize("name", FORMATS)
-def test_require_end_fails_only_where_a_whole_answer_has_an_ending(streamed, caplog, name):
-    expected = ("completed", True) if FORMATS[name].get("mayLackEnding") else ("failed", False)
-    assert (streamed("j", answer_of(name), require_end=True).state, "cannot check" in caplog.text) == expected
-
-
-def test_require_end_warns_that_it_cannot_check_other_items(streamed, caplog):
-    assert streamed("strings", ["a", "b"], require_end=True).result == "ab"
-    assert streamed("own", ENDINGS["own"], text=lambda item: "", require_end=True).state == "completed"
-    assert ["cannot check" in message for message in caplog.messages] == [True, True]
-
-
-@pytest.mark.parametrize("name", WHOLE_FORMATS)
-def test_an_applications_own_item_does_not_fail_the_job(streamed, name):
-    for id, own in enumerate([*ENDINGS["own"], *as_objects(ENDINGS["own"])]):
-        items = [own, *answer_of(name, FORMATS[name]["good"][0], [own]), own]
-        assert streamed(id, items, text=text_in(name)).result == "aa", own
-
-
-@pytest.mark.parametrize("name", ["chat", "responses", "anthropic"])
-def test_an_applications_own_item_neither_ends_nor_cuts_an_answer(streamed, name):
-    others = [{"type": "finish"}, *([{"type": "message_stop"}] if name != "anthropic" else [])]
-    own = [*others, *ENDINGS["own"]]
-    assert streamed("cut", answer_of(name) + own, text=text_in(name), require_end=True).state == "failed"
-    whole = own + answer_of(name, FORMATS[name]["good"][0], own) + own
-    assert streamed("whole", whole, text=text_in(name), require_end=True).result == "aa"
+    search = {"tool": "search", "error": "no such order"}
+    for id, own in enumerate([search, 7, *(one["item"] for one in LOOKALIKES["foreign"] if one["like"] != name)]):
+        assert (read(f"foreign {id}", [search, *whole_answer(name, [own]), own]), caplog.text) == ("aa", ""), own
+    for id, own in enumerate([*LOOKALIKES["own"], *as_objects(LOOKALIKES["own"])]):
+        assert read(id, [own, *whole_answer(name, [own]), own], text=text_in(name)) == "aa", own
+    with pytest.raises(StreamError):
+        read("cut", cut_answer(name) + LOOKALIKES["own"], text=text_in(name))
 
 
 class Touchy:
@@ -156,34 +167,30 @@ def test_looking_at_an_applications_own_item_never_raises(streamed, name):
     fields = ["type", "error", "choices", "delta", "response", "candidates", "created_at"]
     own = [Touchy(), TouchyDict(), Lazy(), *({field: Touchy()} for field in fields), {"choices": [Touchy()]}]
     own.append({"type": "response.note", "response": {"status": Touchy()}})
-    assert streamed("j", own + answer_of(name, FORMATS[name]["good"][0], own), text=text_in(name)).result == "aa"
+    assert streamed("j", own + whole_answer(name, own), text=text_in(name)).result == "aa"
 
 
-def test_an_error_in_the_models_form_is_a_warning_if_the_model_goes_on(streamed, caplog):
-    assert streamed("j", answer_of("chat", "stop", [{"error": {"message": "no such order"}}])).result == "aa"
-    assert "looks like an error" in caplog.text
+@pytest.mark.parametrize("name", [name for name in FORMATS if name != "langchain"])  # it raises its hosts' errors
+def test_an_item_with_only_the_fields_of_a_hosts_error_counts_unless_text_follows(streamed, caplog, name):
+    for id, error in enumerate(LOOKALIKES["errors"]):
+        assert "overloaded" in streamed(id, [*whole_answer(name), error], text=text_in(name)).error, error
+        assert streamed(f"inside {id}", whole_answer(name, [error])).result == "aa"
+        assert "looks like an error" in caplog.messages.pop()
+    for id, error in enumerate([*LOOKALIKES["breaks"], *as_objects(LOOKALIKES["breaks"])]):
+        assert "overloaded" in streamed(f"breaks {id}", [*cut_answer(name), error]).error, error
 
 
-@pytest.mark.parametrize("name", [name for name in FORMATS if "breaks" in FORMATS[name]])
-def test_an_error_at_which_the_answer_breaks_off_fails_the_job(streamed, name):
-    for id, error in enumerate([*FORMATS[name]["breaks"], *as_objects(FORMATS[name]["breaks"])]):
-        assert "overloaded" in streamed(id, [*answer_of(name), error]).error, error
-
-
-@pytest.mark.parametrize("name", WHOLE_FORMATS)
-def test_an_item_of_another_shape_changes_nothing(streamed, caplog, name):
-    search = {"tool": "search", "error": "no such order"}
-    for id, own in enumerate([search, 7, *(one["item"] for one in ENDINGS["foreign"] if one["like"] != name)]):
-        items = [search, *answer_of(name, FORMATS[name]["good"][0], [own]), own]
-        assert (streamed(id, items, require_end=True).result, caplog.text) == ("aa", ""), own
+def test_a_hosts_error_before_any_other_item_fails_the_job_also_with_the_option_text(streamed):
+    for name in ("chat", "responses", "anthropic", "gemini", "interactions", "bedrock"):
+        assert "overloaded" in streamed(name, items_of(name, "error"), text=lambda item: None).error
 
 
 def test_an_answer_of_openai_or_anthropic_may_follow_another_and_other_text_is_reported(streamed, caplog):
     def answers(*names):
-        return [item for name in names for item in answer_of(name, FORMATS[name]["good"][0])]
+        return [item for name in names for item in whole_answer(name)]
 
     items = answers("gemini", "chat", "anthropic", "responses", "completions", "chat")
-    assert (streamed("whole", items, require_end=True).result, caplog.text) == ("aa" * 6, "")
+    assert (streamed("whole", items).result, caplog.text) == ("\n\n".join(["aa"] * 6), "")
     assert streamed("mixed", answers("chat", "gemini")).result == "aa"
     assert "second format" in caplog.text
 
@@ -191,12 +198,12 @@ def test_an_answer_of_openai_or_anthropic_may_follow_another_and_other_text_is_r
 def test_other_items_need_the_option_text_unless_a_models_follow(streamed):
     for id, items in enumerate([["a", {"word": "b"}], [{"word": "b"}, {"choices": []}], [7]]):
         with pytest.raises(TypeError, match="pass `text`"):
-            streamed(id, items, require_end=True)
+            streamed(id, items)
     assert streamed("bare", [{"word": "b"}, {"choices": [{"text": "a"}]}]).result == "a"
 
 
 @pytest.mark.parametrize("reason, is_early", [(1, False), (2, True)])
 def test_geminis_reason_may_be_a_number(streamed, caplog, reason, is_early):
     chunk = {"candidates": [{"content": {"role": "model", "parts": [{"text": "a"}]}, "finish_reason": reason}]}
-    assert streamed("j", [chunk], require_end=True).result == "a"
-    assert [message.endswith("with the reason 2") for message in caplog.messages] == [True] * is_early
+    assert streamed("j", [chunk]).result == "a"
+    assert [message.endswith("with the reason MAX_TOKENS") for message in caplog.messages] == [True] * is_early

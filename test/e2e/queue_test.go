@@ -8,5 +8,5 @@ import "testing"
 func TestJobCallWithBullMQAndLangGraph(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
-	runNodeTests(t, "queue", []string{"STATUSWIRE_BIN=" + binary(t)}, "bullmq.mjs", "langgraph.mjs", "models.mjs")
+	runNodeTests(t, "queue", []string{"STATUSWIRE_BIN=" + binary(t)}, "bullmq.mjs", "langgraph.mjs", "models.mjs", "model-outcomes.mjs")
 }

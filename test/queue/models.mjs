@@ -1,53 +1,27 @@
-// job.stream with the OpenAI, Anthropic and AI SDKs, on a mock gateway.
+// What job.stream does beyond the table of model-outcomes.mjs: agents, later attempts and an application's own items.
 import assert from "node:assert/strict";
-import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { createServer } from "node:http";
-import { json } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
-import Anthropic from "@anthropic-ai/sdk";
 import { AIMessage, AIMessageChunk, ToolMessage } from "@langchain/core/messages";
 import { FakeListChatModel } from "@langchain/core/utils/testing";
 import { MessagesAnnotation, StateGraph } from "@langchain/langgraph";
 import { isStepCount, streamText, tool } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
-import OpenAI from "openai";
 import { z } from "zod";
 import { jobsOn } from "../node/client/job-fixture.mjs";
 import { Server } from "../node/client/statuswire.mjs";
 import { MAY_HANG } from "../node/until.mjs";
+import { formats, requestsOf } from "./model-table.mjs";
 
-const apis = JSON.parse(readFileSync(new URL("model-streams.json", import.meta.url)));
-
-/** The model's name is its ending in model-streams.json. `whole` sends 60 tokens first, and the others 4. */
-const mock = createServer(async (request, response) => {
-  const { model } = await json(request);
-  const { start, token, endings } = apis[request.url.replace("/v1", "")];
-  const events = model === "empty" ? [] : [...start, ...Array(model === "whole" ? 60 : 4).fill(token), ...(endings[model] ?? [])];
-  response.writeHead(200, { "Content-Type": "text/event-stream" });
-  for (const event of events) response.write(`${event.type ? `event: ${event.type}\n` : ""}data: ${JSON.stringify(event)}\n\n`);
-  if (model !== "hangs") response.end();
-});
-await once(mock.listen(0, "127.0.0.1"), "listening");
-const settings = { name: "mock", baseURL: `http://127.0.0.1:${mock.address().port}`, apiKey: "none" };
 const messages = [{ role: "user", content: "Go" }];
-
-const sdks = {
-  openai: (model, signal) => new OpenAI(settings).chat.completions.create({ model, messages, stream: true }, { signal }),
-  responses: (model, signal) => new OpenAI(settings).responses.create({ model, input: "Go", stream: true }, { signal }),
-  anthropic: (model, signal) => new Anthropic(settings).messages.create({ model, messages, max_tokens: 99, stream: true }, { signal }),
-  ai: (model, abortSignal) => streamText({ model: createOpenAICompatible(settings)(model), messages, abortSignal, onError() {} }),
-};
-const helpers = {
-  "responses.stream": (model) => new OpenAI(settings).responses.stream({ model, input: "Go" }),
-  "messages.stream": (model) => new Anthropic(settings).messages.stream({ model, messages, max_tokens: 99 }),
-};
+const itemsOf = (format, ...stream) => requestsOf(format, stream).flat();
+const chat = (text, reason) => itemsOf("chat", "begin", `text ${text}`, `end ${reason}`);
 
 let server;
 let begin;
 before(async () => (begin = await jobsOn((server = await Server.start()))));
-after(() => Promise.all([server.close(), mock.close().closeAllConnections()]));
+after(() => server.close());
 
 /** Does a job that streams, and returns the run with the call's error and the warnings. */
 async function streamed(t, sourceOf, options, earlier = "") {
@@ -62,56 +36,6 @@ async function streamed(t, sourceOf, options, earlier = "") {
   return { ...(await get()), thrown, warnings: warn.mock.calls.map((call) => call.arguments[0]).join() };
 }
 
-for (const [name, generate] of Object.entries(sdks)) {
-  const answerOf = (model) => (job) => job.stream(generate(model, job.signal), { requireEnd: true });
-
-  test(`${name}: an answer that a deploy has cut is written again, even if the work catches the error`, MAY_HANG, async (t) => {
-    const { job, get, reaches } = await begin(t);
-    const deploy = new AbortController();
-    const cut = job((running) => answerOf("hangs")(running).catch(() => {}), { signal: deploy.signal, queue: { retry: true } });
-    await reaches(({ parts }) => parts.answer === "aaaa");
-    deploy.abort();
-    await assert.rejects(cut, { name: "AbortError" });
-    assert.equal((await get()).queued, true);
-    await job(answerOf("whole"));
-    const { state, parts, result, retries } = await get();
-    assert.deepEqual([state, parts.answer, result, retries], ["completed", "a".repeat(60), "a".repeat(60), undefined]);
-  });
-
-  test(`${name}: an answer that a user has cut is cancelled`, MAY_HANG, async (t) => {
-    const { job, get, reaches, cancel } = await begin(t);
-    await Promise.all([job(answerOf("hangs")), reaches(({ parts }) => parts.answer === "aaaa").then(() => cancel())]);
-    const { state, error } = await get();
-    assert.deepEqual([state, error], ["cancelled", undefined]);
-  });
-}
-
-for (const [name, generate] of Object.entries({ ...sdks, ...helpers })) {
-  test(`${name}: an answer with an ending is completed, with a warning if a limit has stopped it`, MAY_HANG, async (t) => {
-    const whole = await streamed(t, () => generate("whole"), { requireEnd: true });
-    assert.deepEqual([whole.state, whole.parts.answer, whole.warnings], ["completed", "a".repeat(60), ""]);
-    const limited = await streamed(t, () => generate("limited"), { requireEnd: true });
-    assert.deepEqual([limited.state, limited.parts.answer], ["completed", "aaaa"]);
-    assert.match(limited.warnings, /stopped its answer early/);
-  });
-
-  test(`${name}: a stream that says that it failed fails the job, also with the option text`, MAY_HANG, async (t) => {
-    for (const options of [{}, { text: () => "b" }]) {
-      const { state, thrown } = await streamed(t, () => generate("gives up"), options);
-      assert.deepEqual([state, thrown?.code], ["failed", "stream_failed"]);
-    }
-    const { state, error } = await streamed(t, () => generate("fails"));
-    assert.equal(state, "failed");
-    assert.match(error, /overloaded/);
-  });
-
-  test(`${name}: with requireEnd, a stream that a gateway has closed fails the job`, MAY_HANG, async (t) => {
-    for (const model of ["cut", "empty"]) {
-      assert.equal((await streamed(t, () => generate(model), { requireEnd: true })).state, "failed", model);
-    }
-  });
-}
-
 const usage = { inputTokens: {}, outputTokens: {} };
 const says = (delta) => [{ type: "text-start", id: "t" }, { type: "text-delta", id: "t", delta }];
 const finish = (unified, raw) => [{ type: "text-end", id: "t" }, { type: "finish", finishReason: { unified, raw }, usage }];
@@ -123,28 +47,78 @@ function scripted(calls, options) {
 }
 
 const cutStreams = {
-  openai: () => sdks.openai("cut"),
-  "openai without a chunk": () => sdks.openai("empty"),
-  responses: () => sdks.responses("cut"),
-  anthropic: () => sdks.anthropic("cut"),
   ai: () => scripted([says("aaaa")]),
   "ai with the reason interrupted": () => scripted([[...says("aaaa"), ...finish("interrupted")]]),
-  "ai's fullStream": () => scripted([says("aaaa")]).fullStream,
-  async *"an answer before a whole one"() {
-    yield* await sdks.anthropic("cut");
-    yield* await sdks.anthropic("whole");
-  },
+  "ai's UI message stream": () => scripted([says("aaaa")]).toUIMessageStream(),
+  "an older result of ai": () => ({ fullStream: scripted([says("aaaa")]).stream }),
+  "an answer before a whole one": () => itemsOf("anthropic", "begin", "text a", "request", "begin", "text b", "end end_turn"),
 };
 
 for (const [name, sourceOf] of Object.entries(cutStreams)) {
-  test(`${name}: a missing ending only warns, unless requireEnd is set`, MAY_HANG, async (t) => {
-    const lenient = await streamed(t, sourceOf);
-    assert.equal(lenient.state, "completed");
-    assert.match(lenient.warnings, /before its ending.*requireEnd/);
-    const strict = await streamed(t, sourceOf, { requireEnd: true });
-    assert.deepEqual([strict.state, strict.thrown.code], ["failed", "stream_cut"]);
+  test(`${name}: a missing ending fails the job, unless requireEnd is false`, MAY_HANG, async (t) => {
+    const { state, thrown } = await streamed(t, sourceOf);
+    assert.deepEqual([state, thrown.code], ["failed", "stream_cut"]);
+    assert.equal((await streamed(t, sourceOf, { requireEnd: false })).state, "completed");
   });
 }
+
+test("ai: a result needs no fullStream", MAY_HANG, async (t) => {
+  const { stream, textStream, steps } = scripted([[...says("a"), ...finish("length", "length")]]);
+  assert.deepEqual((await streamed(t, () => ({ stream, textStream, steps }))).parts, { answer: "a", "answer.stopped_early": "length: length" });
+});
+
+test("ai: the run says that an agent has reached its step limit, but not that a tool waits for the application", MAY_HANG, async (t) => {
+  const calls = (id) => [...says("I look."), { type: "tool-call", toolCallId: id, toolName: "look", input: "{}" }, ...finish("tool-calls", "tool_use")];
+  for (const read of [(result) => result, (result) => result.stream, (result) => result.toUIMessageStream()]) {
+    const agent = (execute) => () => read(scripted([calls("1"), calls("2")], { tools: { look: tool({ inputSchema: z.object({}), execute }) }, stopWhen: isStepCount(2) }));
+    const limited = await streamed(t, agent(() => "found"));
+    assert.deepEqual(limited.parts, { answer: "I look.\n\nI look.", "answer.stopped_early": "steps: stop-condition" });
+    assert.deepEqual((await streamed(t, agent())).parts, { answer: "I look." });
+  }
+});
+
+test("what the run says about a stop goes with the part's text", MAY_HANG, async (t) => {
+  const { job, get } = await begin(t);
+  t.mock.method(console, "warn", () => {});
+  await job(async (running) => {
+    await running.stream(chat("a", "length"), { part: "draft" });
+    await running.stream(chat("b", "length"));
+    running.replace("answer", "");
+    await running.stream(chat("c", "stop"));
+  });
+  assert.deepEqual((await get()).parts, { draft: "a", "draft.stopped_early": "length: length", answer: "c", "answer.stopped_early": "" });
+});
+
+for (const [keepText, reason, parts] of [
+  [false, "length", { answer: "b", "answer.stopped_early": "" }],
+  [true, "length", { answer: "ab", "answer.stopped_early": "length: length" }],
+  [true, "pause_turn", { answer: "ab", "answer.stopped_early": "" }],
+]) {
+  test(`a later attempt with keepText ${keepText} corrects what the run says about ${reason}`, MAY_HANG, async (t) => {
+    const { job, get, answer } = await begin(t);
+    t.mock.method(console, "warn", () => {});
+    const work = async (running) => {
+      await running.stream(running.attempt === 1 ? chat("a", reason) : chat("b", "stop"));
+      await running.askAndRelease("Go on?");
+    };
+    await job(work, { keepText });
+    assert.match((await get()).parts["answer.stopped_early"], new RegExp(reason));
+    await answer();
+    await job(work, { keepText });
+    assert.deepEqual((await get()).parts, parts);
+  });
+}
+
+test("no gap follows the work's own text, or an ending in the middle of one reply", MAY_HANG, async (t) => {
+  const { job, get } = await begin(t);
+  await job(async (running) => {
+    await running.stream(chat("a", "stop"));
+    running.part("answer").write(" and ");
+    await running.stream(["b", "c"].map((content) => ({ id: "r", choices: [{ delta: { content }, finish_reason: "stop" }] })));
+    assert.equal(await running.stream(chat("d", "stop")), "d");
+  });
+  assert.equal((await get()).parts.answer, "a and bc\n\nd");
+});
 
 test("strings and an application's own items need no ending", MAY_HANG, async (t) => {
   const own = [{ type: "error", message: "a" }, { type: "finish", message: "b" }];
@@ -152,7 +126,8 @@ test("strings and an application's own items need no ending", MAY_HANG, async (t
     const { state, result, warnings } = await streamed(t, () => items, options);
     assert.deepEqual([state, result, warnings], ["completed", "ab", ""]);
   }
-  assert.equal((await streamed(t, () => [])).warnings, "");
+  assert.equal((await streamed(t, () => [])).state, "completed");
+  assert.equal((await streamed(t, () => [], { requireEnd: true })).state, "failed");
 });
 
 test("ai: the text of a try that the SDK has repeated is removed", MAY_HANG, async (t) => {
@@ -166,50 +141,49 @@ test("ai: the text of a try that the SDK has repeated is removed", MAY_HANG, asy
     [...says("Do dep"), overloaded],
     [...says("Do not "), { type: "text-end", id: "t" }, ...says("deploy."), ...finish("stop", "stop")],
   ], { streamRetries: 2, tools, stopWhen: isStepCount(2) });
-  const plain = await streamed(t, sourceOf, { requireEnd: true }, "Hello. ");
-  assert.deepEqual([plain.parts.answer, plain.result, plain.warnings], ["Hello. I look. Do not deploy.", "I look. Do not deploy.", ""]);
+  const plain = await streamed(t, sourceOf, {}, "Hello. ");
+  assert.deepEqual([plain.parts.answer, plain.result, plain.warnings], ["Hello. I look. \n\nDo not deploy.", "I look. \n\nDo not deploy.", ""]);
   const changed = await streamed(t, sourceOf, { text: ({ text }) => text?.replaceAll(" ", "") });
-  assert.equal(changed.parts.answer, "Ilook.Donotdeploy.");
+  assert.equal(changed.parts.answer, "Ilook.\n\nDonotdeploy.");
 });
 
 test("ai: a step that a UI message stream resets is removed", MAY_HANG, async (t) => {
   const delta = (text) => ({ type: "text-delta", id: "t", delta: text });
   const chunks = [{ type: "start-step" }, delta("Do "), { type: "reset-step" }, delta("Do not."), { type: "finish-step" }, { type: "finish" }];
-  const { parts, warnings } = await streamed(t, () => chunks, { requireEnd: true });
+  const { parts, warnings } = await streamed(t, () => chunks);
   assert.deepEqual([parts.answer, warnings], ["Do not.", ""]);
 });
 
 test("ai: an error or an abort in a stream that the application has wrapped fails the job", MAY_HANG, async (t) => {
   const refusing = new MockLanguageModelV4({ doStream: () => Promise.reject(new Error("overloaded")) });
-  for (const sourceOf of [() => sdks.ai("fails"), () => streamText({ model: refusing, messages, onError() {} })]) {
-    assert.match((await streamed(t, () => sourceOf().fullStream)).error, /overloaded/);
+  for (const sourceOf of [() => scripted([[...says("a"), { type: "error", error: new Error("overloaded") }]]), () => streamText({ model: refusing, messages, onError() {} })]) {
+    assert.match((await streamed(t, () => sourceOf().stream)).error, /overloaded/);
     assert.equal((await streamed(t, () => sourceOf().toUIMessageStream())).state, "failed");
   }
   const betweenSteps = [{ type: "start-step" }, { type: "finish-step" }, { type: "abort" }];
   assert.match((await streamed(t, () => betweenSteps)).error, /aborted/);
 });
 
-test("langchain: its chunks show an ending, or else requireEnd warns", MAY_HANG, async (t) => {
-  const unknown = await streamed(t, () => new FakeListChatModel({ responses: ["abcd"] }).stream("Go"), { requireEnd: true });
+test("langchain: the chunks of other models need no ending", MAY_HANG, async (t) => {
+  const unknown = await streamed(t, () => new FakeListChatModel({ responses: ["abcd"] }).stream("Go"));
   assert.equal(unknown.result, "abcd");
-  assert.match(unknown.warnings, /cannot check/);
   const chunk = new AIMessageChunk({ content: "a", response_metadata: { finish_reason: "stop" } });
   for (const item of [chunk, [chunk, { langgraph_node: "agent" }], { event: "on_chat_model_stream", data: { chunk } }]) {
-    const { result, warnings } = await streamed(t, () => [item], { requireEnd: true });
+    const { result, warnings } = await streamed(t, () => [item]);
     assert.deepEqual([result, warnings], ["a", ""]);
   }
 });
 
-test("ai: an error in fullStream fails the job, even if the answer goes on", MAY_HANG, async (t) => {
+test("ai: an error in its stream fails the job, even if the answer goes on", MAY_HANG, async (t) => {
   const chunk = (content, reason) => JSON.stringify({ choices: [{ index: 0, delta: { content }, finish_reason: reason }] });
   for (const middle of [chunk("not ").slice(0, -3), '{"error":{"message":"overloaded"}}']) {
     const body = [chunk("Do "), middle, chunk("deploy.", "stop")].map((data) => `data: ${data}\n\n`).join("");
-    const model = createOpenAICompatible({ ...settings, fetch: async () => new Response(body) })("m");
-    const { state, parts } = await streamed(t, () => streamText({ model, messages, onError() {} }).fullStream);
+    const model = createOpenAICompatible({ name: "mock", baseURL: "http://127.0.0.1", fetch: async () => new Response(body) })("m");
+    const { state, parts } = await streamed(t, () => streamText({ model, messages, onError() {} }).stream);
     assert.deepEqual([state, parts.answer], ["failed", "Do "]);
   }
   const withString = [...says("Do "), { type: "error", error: "overloaded" }, ...finish("stop", "stop")];
-  assert.equal((await streamed(t, () => scripted([withString]).fullStream)).state, "failed");
+  assert.equal((await streamed(t, () => scripted([withString]).stream)).state, "failed");
 });
 
 test("langchain: items before the model's first are skipped", MAY_HANG, async (t) => {
@@ -236,7 +210,7 @@ test("langchain: only a host's chunk fails the job", MAY_HANG, async (t) => {
   }
 });
 
-const { formats, foreign, own: anyOwn } = JSON.parse(readFileSync(new URL("model-endings.json", import.meta.url)));
+const { foreign, own: anyOwn, errors, breaks } = JSON.parse(readFileSync(new URL("model-lookalikes.json", import.meta.url)));
 
 const refuse = () => assert.fail("do not look");
 const revoked = Proxy.revocable({}, {});
@@ -247,66 +221,60 @@ for (const name of ["type", "error", "text", "delta", "response"]) {
   touchyItems.push(Object.defineProperty({}, name, { get: refuse, enumerable: true }));
 }
 
-for (const [name, { start, token, end, good, early, refusal, breaks, mayLackEnding }] of Object.entries(formats)) {
+const aiEnd = ["finish-step", "finish"].map((type) => ({ type, finishReason: "stop", rawFinishReason: "stop" }));
+const shapes = {
+  ...Object.fromEntries(Object.keys(formats).map((name) => [name, [itemsOf(name, "begin"), itemsOf(name, "text a")[0], itemsOf(name, "end $stop")]])),
+  ai: [[{ type: "start" }, { type: "start-step", request: {}, warnings: [] }], { type: "text-delta", id: "t", text: "a" }, aiEnd],
+};
+
+for (const [name, [start, token, end]] of Object.entries(shapes)) {
   // Between the AI SDK's parts, an item with exactly the fields of its errors is one.
-  const own = anyOwn.filter((item) => !(name === "ai" && item?.type === "error" && item.error));
-  /** Has the text aa. Without a reason, it is cut. */
-  const answer = (reason, between = []) => [...start, token, ...between, token, ...(reason ? JSON.parse(JSON.stringify(end).replaceAll("REASON", reason)) : [])];
+  const own = anyOwn.filter((item) => !(name === "ai" && item?.type === "error" && item.error && !item.tool));
+  const cut = (between = []) => [...start, token, ...between, token];
+  const answer = (between) => [...cut(between), ...end];
   const text = (item) => (item === token ? "a" : "");
 
-  test(`${name}: every reason but the good ones is a warning`, MAY_HANG, async (t) => {
-    for (const reason of [...good, ...early]) {
-      const { result, warnings } = await streamed(t, () => answer(reason), { requireEnd: true });
-      assert.equal(result, "aa");
-      assert.match(warnings, good.includes(reason) ? /^$/ : new RegExp(`early, with the reason ${reason}`));
-    }
-    if (refusal) assert.match((await streamed(t, () => answer(good[0], [refusal]))).warnings, /early, with the reason refusal/);
-  });
-
-  test(`${name}: requireEnd fails only if a whole answer has an ending`, MAY_HANG, async (t) => {
-    const { state, warnings } = await streamed(t, () => answer(), { requireEnd: true });
-    assert.deepEqual([state, /cannot check/.test(warnings)], mayLackEnding ? ["completed", true] : ["failed", false]);
-  });
-
-  if (good.length === 0) continue;
-
-  if (breaks) {
-    test(`${name}: an error at which the answer breaks off fails the job, whatever its other fields`, MAY_HANG, async (t) => {
-      for (const item of breaks) assert.match((await streamed(t, () => [...answer(), item])).error, /overloaded/);
-    });
-  }
-
-  test(`${name}: an item of another shape changes nothing`, MAY_HANG, async (t) => {
+  test(`${name}: an item that resembles a model's neither fails, ends nor cuts an answer`, MAY_HANG, async (t) => {
+    const { worker, c } = await begin(t);
+    let count = 0;
+    const read = (items, options) => worker.job(c, `j${++count}`, (job) => job.stream(items, options));
+    const warn = t.mock.method(console, "warn", () => {});
     const search = { tool: "search", error: "no such order" };
     for (const item of [search, 7, ...foreign.filter(({ like }) => like !== name).map((one) => one.item)]) {
-      const { result, warnings } = await streamed(t, () => [search, ...answer(good[0], [item]), item], { requireEnd: true });
-      assert.deepEqual([result, warnings], ["aa", ""], JSON.stringify(item));
+      assert.equal(await read([search, ...answer([item]), item]), "aa", JSON.stringify(item));
     }
-  });
-
-  test(`${name}: an application's own item does not fail the job`, MAY_HANG, async (t) => {
+    assert.equal(warn.mock.callCount(), 0);
     for (const [index, item] of [...own, ...touchyItems].entries()) {
-      assert.equal((await streamed(t, () => [item, ...answer(good[0], [item]), item], { text })).result, "aa", `item ${index}`);
+      assert.equal(await read([item, ...answer([item]), item], { text }), "aa", `item ${index}`);
     }
+    await assert.rejects(read([...cut(), ...own], { text }), { name: "StreamError" });
   });
 
-  test(`${name}: an application's items neither end nor cut an answer`, MAY_HANG, async (t) => {
-    const whole = await streamed(t, () => [...own, ...answer(good[0], own), ...own], { text, requireEnd: true });
-    assert.equal(whole.result, "aa");
-    const cut = await streamed(t, () => [...answer(), ...own], { text, requireEnd: true });
-    assert.equal(cut.state, mayLackEnding ? "completed" : "failed");
+  if (name === "langchain") continue; // it throws its hosts' errors
+
+  test(`${name}: an item with only the fields of a host's error counts, unless the model's text follows`, MAY_HANG, async (t) => {
+    for (const error of errors) {
+      assert.match((await streamed(t, () => [...answer(), error], { text })).error, /overloaded/);
+      const { result, warnings } = await streamed(t, () => answer([error]));
+      assert.deepEqual([result, /looks like an error/.test(warnings)], ["aa", true]);
+    }
+    for (const item of breaks) assert.match((await streamed(t, () => [...cut(), item])).error, /overloaded/);
   });
 }
 
-const wholeAnswer = (name) => {
-  const { start, token, end, good } = formats[name];
-  return [...start, token, ...JSON.parse(JSON.stringify(end).replaceAll("REASON", good[0]))];
-};
+test("a host's error before any other item fails the job, also with the option text", MAY_HANG, async (t) => {
+  for (const name of ["chat", "responses", "anthropic", "gemini", "interactions", "bedrock"]) {
+    assert.equal((await streamed(t, () => itemsOf(name, "error"), { text: ({ delta }) => delta?.text })).thrown.code, "stream_failed", name);
+  }
+  assert.equal((await streamed(t, () => [...itemsOf("chat", "error"), "a"], { text: (item) => item.error ? "" : item })).result, "a");
+});
+
+const wholeAnswer = (name) => shapes[name].flat();
 
 test("an answer of OpenAI, Anthropic or the AI SDK may follow another, and other text is reported", MAY_HANG, async (t) => {
   const names = ["gemini", "chat", "anthropic", "responses", "ai", "completions", "chat"];
-  const whole = await streamed(t, () => names.flatMap(wholeAnswer), { requireEnd: true });
-  assert.deepEqual([whole.result, whole.warnings], ["a".repeat(names.length), ""]);
+  const whole = await streamed(t, () => names.flatMap(wholeAnswer));
+  assert.deepEqual([whole.result, whole.warnings], [names.map(() => "a").join("\n\n"), ""]);
   const mixed = await streamed(t, () => ["chat", "gemini"].flatMap(wholeAnswer));
   assert.equal(mixed.result, "a");
   assert.match(mixed.warnings, /second format/);
@@ -314,26 +282,22 @@ test("an answer of OpenAI, Anthropic or the AI SDK may follow another, and other
 
 test("other items need the option text, unless a model's follow", MAY_HANG, async (t) => {
   for (const items of [["a", { word: "b" }], [{ word: "b" }, { type: "start" }, { choices: [] }], [7]]) {
-    assert.match((await streamed(t, () => items, { requireEnd: true })).error, /pass the option text/);
+    assert.match((await streamed(t, () => items)).error, /pass the option text/);
   }
   assert.equal((await streamed(t, () => [{ type: "start" }, "a", { type: "done" }])).result, "a");
   assert.equal((await streamed(t, () => [{ word: "b" }, { choices: [{ text: "a" }] }])).result, "a");
 });
 
 test("gemini: a reason may be a number", MAY_HANG, async (t) => {
-  for (const [reason, warning] of [[1, /^$/], [2, /with the reason 2/]]) {
+  for (const [reason, warning] of [[1, /^$/], [2, /with the reason MAX_TOKENS/]]) {
     const chunk = { candidates: [{ content: { role: "model", parts: [{ text: "a" }] }, finishReason: reason }] };
-    const { result, warnings } = await streamed(t, () => [chunk], { requireEnd: true });
+    const { result, warnings } = await streamed(t, () => [chunk]);
     assert.equal(result, "a");
     assert.match(warnings, warning);
   }
 });
 
-test("requireEnd warns that it cannot check other items", MAY_HANG, async (t) => {
+test("an application's events that resemble the AI SDK's need no ending", MAY_HANG, async (t) => {
   const events = [{ type: "start" }, { type: "error", error: "no such order" }, { type: "token" }, { type: "finish" }];
-  for (const items of [["a", "b"], anyOwn, events]) {
-    const { state, warnings } = await streamed(t, () => items, { text: () => "a", requireEnd: true });
-    assert.equal(state, "completed");
-    assert.match(warnings, /requireEnd cannot check/);
-  }
+  for (const items of [anyOwn, events]) assert.equal((await streamed(t, () => items, { text: () => "a" })).state, "completed");
 });

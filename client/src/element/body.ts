@@ -10,7 +10,7 @@ import { QuestionView } from "./question.ts";
 import type { RunRequest, Scene, View } from "./scene.ts";
 import { StatusList } from "./statuses.ts";
 import { PartView } from "./text.ts";
-import { countsOf, errorOf, failuresOf, outcomeOf, shorten } from "./words.ts";
+import { countsOf, errorOf, failuresOf, outcomeOf, shorten, stopsOf, textsOf } from "./words.ts";
 
 export interface BodyOptions {
   /** False omits the text, the statuses and the list of steps. */
@@ -45,6 +45,7 @@ export class RunBody implements View {
   readonly #partList = make("div", "stack");
   readonly #questionList = make("div", "stack");
   readonly #bar = new JobBar();
+  readonly #stops = make("bdi", "note stopped-early");
   readonly #failures = make("bdi", "note failed-attempts");
   readonly #error = make("bdi", "error");
   readonly #outcome = make("bdi", "note outcome");
@@ -70,6 +71,7 @@ export class RunBody implements View {
       this.#counts.element,
       this.#stepList,
       this.#partList,
+      this.#stops,
       this.#questionList,
       this.#failures,
       this.#error,
@@ -92,7 +94,8 @@ export class RunBody implements View {
     this.#drawSteps(run, isExpanded);
     if (isExpanded) this.#statuses.follow(run);
     else this.#statuses.stop();
-    this.#drawParts(isExpanded ? Object.entries(run.parts) : [], run);
+    this.#drawParts(isExpanded ? textsOf(run) : [], run);
+    setText(this.#stops, stopsOf(run, labels));
     setText(this.#failures, failuresOf(run, labels));
     setText(this.#error, isStale ? "" : errorOf(run, labels));
     setNames(this.#error, run.queued ? "error note" : "error");

@@ -31,6 +31,7 @@ bdi, p { margin: 0; overflow-wrap: anywhere; white-space: pre-line }
 .head, .controls, .progress, .notice { display: flex; flex-wrap: wrap; align-items: center; gap: .35em .6em }
 .note, .error, .state, .notice, .link { font-size: .875em }
 .note { color: var(--_muted) }
+.stopped-early { color: var(--_warning) }
 .error { white-space: pre-wrap }
 .error:not(.note) { color: var(--_danger) }
 .run {

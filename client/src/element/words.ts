@@ -1,5 +1,6 @@
 // What the element says about a run and its questions. Pure.
 
+import { causeIn, stopSuffix } from "../runs/early-stop.ts";
 import { hasEnded, type Question, type Run, type RunSummary, shownAttempt, type StepCounts } from "../runs/run.ts";
 import { fieldsOf, isObject } from "../status.ts";
 import { fill, type Labels } from "./labels.ts";
@@ -61,6 +62,27 @@ export const failuresOf = ({ failedAttempts = [] }: Run, labels: Labels): string
       return fill(labels.failedAttempt, { attempt: failure.number, error });
     })
     .join("\n");
+
+/** Without the parts that only say why an answer has stopped. */
+export const textsOf = ({ parts }: Run): [string, string][] =>
+  Object.entries(parts).filter(([name]) => !name.endsWith(stopSuffix));
+
+/** A line for each answer that has stopped early. It names the part if the run has several. */
+export function stopsOf(run: Run, labels: Labels): string {
+  const byCause = new Map([
+    ["length", labels.stoppedAtLength],
+    ["refusal", labels.stoppedByRefusal],
+    ["filter", labels.stoppedByFilter],
+    ["steps", labels.stoppedAtSteps],
+  ]);
+  return Object.entries(run.parts)
+    .filter(([name, text]) => name.endsWith(stopSuffix) && text)
+    .map(([name, text]) => {
+      const prefix = textsOf(run).length > 1 ? `${name.slice(0, -stopSuffix.length)}: ` : "";
+      return prefix + (byCause.get(causeIn(text)) ?? labels.stoppedEarly);
+    })
+    .join("\n");
+}
 
 const pairsOf = (fields: object): string =>
   Object.entries(fields)

@@ -1,15 +1,8 @@
-// Reads the parts of the AI SDK's `fullStream`, and the chunks of its UI message stream. Pure.
+// Reads the parts of the AI SDK's `stream`, and the chunks of its UI message stream. Pure.
 
-import {
-  ended,
-  failureOf,
-  type Fields,
-  goodReasons,
-  hasOnly,
-  isFailureReason,
-  type ModelEvent,
-  streamError,
-} from "./model-events.ts";
+import { fieldsOf } from "../../status.ts";
+import { ended, failureOf, type Fields, hasOnly, type ModelEvent, readError, streamError } from "./model-events.ts";
+import { isFailureReason } from "./model-reasons.ts";
 
 const contentType = /^(text|reasoning|tool|data|source|message)-|^(source|file|raw|reset-step)$/;
 
@@ -34,16 +27,15 @@ export function readPossibleAiPart(part: Fields, isExpected: boolean): ModelEven
   if (type === "finish" || type === "finish-step") {
     return "finishReason" in part || hasOnly(part, "type", "messageMetadata") ? readAiPart(part) : undefined;
   }
-  return typeof type === "string" && contentType.test(type) ? readAiPart(part) : undefined;
+  return typeof type === "string" && contentType.test(type) ? readAiPart(part) : readError(part, isExpected);
 }
 
 /** The SDK goes on after a chunk that it cannot read, and passes on a host's error of any type. */
 function readPossibleFailure(part: Fields): ModelEvent {
-  const hasErrorForm =
-    part.type === "error" ? "error" in part && hasOnly(part, "type", "error") : hasOnly(part, "type", "reason");
+  const hasErrorForm = part.type === "error" && "error" in part && hasOnly(part, "type", "error");
   if ("errorText" in part) return readAiPart(part);
-  if (hasErrorForm && part.type === "error") return { ...readAiPart(part), hasErrorForm, mayBeOwn: true };
-  return { possibleFailure: eventOf(part).failure ?? failureOf(part), hasErrorForm };
+  if (hasErrorForm) return { ...readAiPart(part), hasErrorForm, mayBeOwn: true };
+  return { possibleFailure: eventOf(part).failure ?? failureOf(part) };
 }
 
 function eventOf(part: Fields): ModelEvent {
@@ -54,6 +46,20 @@ function eventOf(part: Fields): ModelEvent {
       return { failure: { error: streamError("stream_failed", "the model's stream was aborted") } };
     case "start-step":
       return { state: "open" };
+    case "reasoning-start":
+    case "tool-input-start":
+      return { dividesBefore: true };
+    case "tool-call":
+    case "tool-input-available":
+      return { dividesBefore: true, toolCall: part.toolCallId };
+    case "tool-result":
+    case "tool-error":
+    case "tool-output-available":
+    case "tool-output-error":
+    case "tool-output-denied":
+      return { toolResult: part.toolCallId };
+    case "text-start":
+      return { messageKey: messageIdOf(part) };
     case "text-delta":
       return { text: part.text ?? part.delta, state: "open" };
     case "finish-step": {
@@ -61,7 +67,7 @@ function eventOf(part: Fields): ModelEvent {
       return event.state === "ended" ? { ...event, state: "paused" } : event;
     }
     case "finish":
-      return endingOf(part);
+      return lastEndingOf(part);
     default:
       return {};
   }
@@ -72,7 +78,22 @@ function endingOf({ finishReason, rawFinishReason }: Fields): ModelEvent {
   if (isFailureReason(rawFinishReason)) return { failure: failureOf(rawFinishReason) };
   const hasNoReason = finishReason === "other" && !rawFinishReason;
   if (hasNoReason || finishReason === "interrupted" || finishReason === "unknown") return { state: "cut" };
-  const event = ended(finishReason ?? "stop", goodReasons.ai); // a UI message stream may leave it out
-  const hidesReason = finishReason === "other" || (finishReason === "stop" && rawFinishReason); // as with pause_turn
-  return hidesReason ? ended(rawFinishReason, goodReasons.anyHost) : event;
+  // The SDK has no reason of its own for pause_turn, and takes a refusal for a filter.
+  const hidesReason = finishReason === "other" || finishReason === "stop" || rawFinishReason === "refusal";
+  return ended((hidesReason && rawFinishReason) || (finishReason ?? "stop")); // a UI message stream may have none
+}
+
+/** A UI message stream lacks `stoppedBy`. */
+function lastEndingOf(part: Fields): ModelEvent {
+  const event = endingOf(part);
+  if (event.state !== "ended" || event.earlyStop) return event;
+  if (part.stoppedBy === "stop-condition") return ended(part.stoppedBy);
+  return { ...event, endsAtTools: part.stoppedBy === undefined && part.finishReason === "tool-calls" };
+}
+
+/** A citation begins a new text block too, so only the provider's id tells two messages apart. */
+function messageIdOf({ providerMetadata }: Fields): unknown {
+  return Object.values(fieldsOf(providerMetadata))
+    .map((metadata) => fieldsOf(metadata).itemId)
+    .find(Boolean);
 }

@@ -1,9 +1,12 @@
 // Follows the items of one stream, to tell whether a model's answer is whole. Pure.
 
+import type { EarlyStop } from "../../runs/early-stop.ts";
 import { fieldsOf } from "../../status.ts";
 import { readAiPart, readPossibleAiPart } from "./ai-parts.ts";
-import type { AnswerState, Failure, Format, ModelEvent } from "./model-events.ts";
+import { type AnswerState, type Failure, type Format, type ModelEvent, readFirstError } from "./model-events.ts";
 import { formats } from "./model-formats.ts";
+import { fieldsOfPair } from "./model-langchain.ts";
+import { earlyStopOf } from "./model-reasons.ts";
 
 /** The last answer so far. */
 interface Answer {
@@ -13,9 +16,15 @@ interface Answer {
   readonly beforeHint?: Answer;
 }
 
+export const isText = (item: unknown): boolean => typeof item === "string" || ArrayBuffer.isView(item);
+
+/** An answer that goes on after a pause is whole. After any other stop, nobody knows what the next text continues. */
+export const lastingStop = (stop: EarlyStop | undefined): EarlyStop | undefined =>
+  stop?.cause === "pause" ? undefined : stop;
+
 export class Ending {
-  /** Why the model has stopped, unless the reason is a good one. */
-  earlyReason: string | undefined;
+  earlyStop: EarlyStop | undefined;
+  hasModelItems = false;
   /** An item has had the form of the host's errors. */
   hasErrorForm = false;
   /** An item has had a model's text, but not the stream's format. */
@@ -24,8 +33,12 @@ export class Ending {
   #answer: Answer;
   /** It counts unless the model goes on. */
   #possibleFailure: Failure | undefined;
+  /** It has the form of the host's errors, and counts unless the model's text follows. */
+  #hostFailure: Failure | undefined;
+  /** The agent's tool calls that have no result. */
+  readonly #openToolCalls = new Set<unknown>();
+  #hasToolResults = false;
   #hasKnownShape = false;
-  #hasModelItems = false;
   #beganWithOtherItem = false;
   #wasCut = false;
   #isEmpty = true;
@@ -45,14 +58,9 @@ export class Ending {
     return this.#wasCut || this.#answer.state === "open";
   }
 
-  /** The items do not show whether the answer is whole. */
-  get isUnknown(): boolean {
-    return this.#answer.state === undefined || this.#answer.state === "unsure";
-  }
-
   /** The stream has items that are not text, and none of a model. */
   get isUnreadable(): boolean {
-    return this.#beganWithOtherItem && !this.#hasModelItems;
+    return this.#beganWithOtherItem && !this.hasModelItems;
   }
 
   /** The stream's format, without regard to a hint. */
@@ -60,27 +68,33 @@ export class Ending {
     return (this.#answer.beforeHint ?? this.#answer).format;
   }
 
-  /** Throws only if a model's item reports a failure. The application's own item has no text. */
-  read(item: unknown): ModelEvent {
+  /** Throws only if a model's item reports a failure. Returns undefined for the application's own item. */
+  read(item: unknown): ModelEvent | undefined {
     this.#isEmpty = false;
-    const isText = typeof item === "string" || item === undefined || item === null || ArrayBuffer.isView(item);
-    const [format, event] = (isText ? undefined : this.#recognize(item)) ?? [];
+    const isPlain = isText(item) || item === undefined || item === null;
+    const [format, event] = (isPlain ? undefined : this.#recognize(item)) ?? [];
     if (format !== readPossibleAiPart) this.#dropHint();
-    if (isText) return { text: item };
+    if (isPlain) return undefined;
     if (format && event) this.#follow(format, event);
     else this.#beganWithOtherItem ||= !this.#hasKnownShape;
-    return event ?? {};
+    return event;
+  }
+
+  /** In a stream of no known format, any text counts as the model's. */
+  noteWrittenText(): void {
+    if (!this.hasModelItems) this.#hostFailure = undefined;
   }
 
   /** Call it after the last item. Throws if the model's last word was a failure. */
   close(): void {
-    if (this.#possibleFailure) throw this.#possibleFailure.error;
+    const failure = this.#possibleFailure ?? this.#hostFailure;
+    if (failure) throw failure.error;
   }
 
   /** Once the stream has a format, an item of another shape is the application's. */
   #recognize(item: unknown): [Format, ModelEvent] | undefined {
     try {
-      const fields = fieldsOf(Array.isArray(item) ? messageOfLangGraph(item) : item);
+      const fields = Array.isArray(item) ? fieldsOfPair(item) : fieldsOf(item);
       for (const format of this.#isAiResult ? [readAiPart] : formats) {
         const event = format(fields, format === this.#answer.format);
         if (!event) continue;
@@ -88,6 +102,8 @@ export class Ending {
         if (isOfStream || event.changesFormat || event.mayBeOwn) return [format, event];
         this.hasIgnoredText ||= Boolean(event.state && event.text);
       }
+      const error = this.#format ? undefined : readFirstError(fields);
+      if (error) return [readFirstError, error];
     } catch {
       // An SDK's item has no getter or proxy that throws.
     }
@@ -101,11 +117,22 @@ export class Ending {
     const state = isHint ? "hinted" : event.state;
     const canBreakOff = this.#answer.state === "open" || this.#answer.state === "paused";
     if (canBreakOff) this.#possibleFailure = event.failure ?? event.possibleFailure ?? this.#possibleFailure;
+    if (event.text) this.#hostFailure = undefined;
+    if (event.hasErrorForm && !isHint) this.#hostFailure = event.failure ?? event.possibleFailure;
     if (state) this.#advance(format, state);
     this.#hasKnownShape = true;
-    this.#hasModelItems ||= state ? state !== "hinted" : event.text !== undefined;
+    this.hasModelItems ||= state ? state !== "hinted" : event.text !== undefined;
     this.hasErrorForm ||= event.hasErrorForm === true;
-    this.earlyReason = event.earlyReason ?? this.earlyReason;
+    this.#noteStop(event);
+  }
+
+  #noteStop({ state, earlyStop, toolCall, toolResult, endsAtTools }: ModelEvent): void {
+    if (toolCall !== undefined) this.#openToolCalls.add(toolCall);
+    if (this.#openToolCalls.delete(toolResult)) this.#hasToolResults = true;
+    const isAtStepLimit = endsAtTools && this.#hasToolResults && this.#openToolCalls.size === 0;
+    const stop = isAtStepLimit ? earlyStopOf("stop-condition") : earlyStop;
+    const goesOn = state === "begun" || state === "open" || state === "unsure";
+    if (goesOn || stop) this.earlyStop = lastingStop(this.earlyStop) ?? stop;
   }
 
   #dropHint(): void {
@@ -124,12 +151,15 @@ export class Ending {
       case "seen":
         if (!last.state) this.#answer = { format, state: "open" };
         return;
+      case "unsure":
+        if (last.state === "open" && last.format === format) return;
+        break;
       case "cut":
         this.#wasCut = true;
         this.#answer = { format, state: "open" };
         return;
       case "begun":
-        this.close();
+        if (this.#possibleFailure) throw this.#possibleFailure.error;
         this.#wasCut ||= last.state === "open";
         break;
       default:
@@ -138,7 +168,3 @@ export class Ending {
     this.#answer = { format, state: state === "begun" ? "open" : state };
   }
 }
-
-/** In the mode `messages`, LangGraph pairs each chunk with its node. */
-const messageOfLangGraph = ([message, metadata]: unknown[]): unknown =>
-  "langgraph_node" in fieldsOf(metadata) ? message : undefined;

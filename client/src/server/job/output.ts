@@ -6,6 +6,7 @@ import type { OutgoingStatus } from "../api.ts";
 import { Outbox } from "../outbox.ts";
 import { shortened } from "../text.ts";
 import { MergeWindow } from "../window.ts";
+import { Answers } from "./answers.ts";
 import type { Attempt } from "./attempt.ts";
 import { Log, logPart } from "./log.ts";
 import { gapNotice, Sender } from "./sender.ts";
@@ -18,6 +19,7 @@ const maxProgressBytes = 4_096;
 const progressMillis = 100;
 
 export class Output {
+  readonly answers = new Answers((part, text) => this.write(part, text, true));
   readonly #sender: Sender;
   readonly #outbox: Outbox;
   readonly #category: string;
@@ -57,6 +59,7 @@ export class Output {
     this.#accept(() => {
       if (typeof text !== "string") bad(`a part takes strings, not ${shown(text)}`);
       this.#buffer(checkId("part", name), name === logPart && !replace ? this.#log.add(text) : text, replace);
+      if (text || replace) this.answers.noteWrite(String(name), replace);
     });
   }
 
@@ -94,6 +97,7 @@ export class Output {
 
   /** Later writes are ignored. */
   close(): void {
+    this.answers.close();
     this.#accept(() => this.#buffer(logPart, this.#log.rest(), false));
     this.#isClosed = true;
     this.#progressWindow.end();

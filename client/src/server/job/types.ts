@@ -56,9 +56,13 @@ export interface ResultCodec<T> {
   readonly decode?: ((stored: any) => T | Promise<T>) | undefined;
 }
 
-/** A stream, or the result of the AI SDK's `streamText`. */
+/** A stream, or a result that has one, such as that of the AI SDK's `streamText`. */
 export type TextSource<T> =
-  AsyncIterable<T> | Iterable<T> | ReadableStream<T> | { readonly fullStream: AsyncIterable<T> };
+  | AsyncIterable<T>
+  | Iterable<T>
+  | ReadableStream<T>
+  | { readonly stream: AsyncIterable<T> | undefined }
+  | { readonly fullStream: AsyncIterable<T> };
 
 export interface StreamOptions<T> {
   /** Default `answer`. */
@@ -66,9 +70,8 @@ export interface StreamOptions<T> {
   /** Returns an item's text. Strings, UTF-8 bytes and the streams of the common models' SDKs need none. */
   readonly text?: ((item: T) => string | null | undefined) | undefined;
   /**
-   * Rejects if a model's stream closes before its ending, or if the stream has no item. By default, a missing ending
-   * is only a warning, because some hosts never send one. It also only warns if a whole answer may have none,
-   * as with strings, LangChain, Gemini, Ollama or Bedrock.
+   * By default, a model's stream that closes before its ending is an error. `false` is for a host that sends no ending.
+   * `true` also rejects a stream of your own that has no item.
    */
   readonly requireEnd?: boolean | undefined;
 }
@@ -129,7 +132,8 @@ export interface Job {
   publish(status: OutgoingStatus): void;
   /**
    * Writes a whole stream to a part, and resolves with its text.
-   * Rejects if the stream says that it failed, or if the job was told to stop, even if the stream has simply ended.
+   * Rejects if a model's stream fails or is cut, or if the job was told to stop, even if the stream has simply ended.
+   * If the model stops early, as at its length limit, the run says so.
    */
   stream<T>(source: TextSource<T> | PromiseLike<TextSource<T>>, options?: StreamOptions<T>): Promise<string>;
   /**

@@ -19,7 +19,6 @@ from .._scope import uninterrupted
 from .base import BaseJob, check_function
 from .delivery import Attempt, Delivery
 from .outcome import check_finished
-from .stream import StreamReader
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack  # typing has it from Python 3.11
@@ -51,17 +50,20 @@ class AsyncJob(BaseJob[Awaitable[None]]):
         *,
         part: Id = "answer",
         text: Callable[[T], str | None] | None = None,
-        require_end: bool = False,
+        require_end: bool | None = None,
     ) -> str:
         """See Job.stream."""
-        reader = StreamReader(items, text, require_end)
+        reader = self._begin_stream(items, part, text, require_end)
         try:
             whole = "".join([self._write_item(item, part, reader) async for item in items])
         finally:
             if close := getattr(items, "aclose", None) or getattr(items, "close", None):
                 await _awaited(close())
-        self._check("stream")
-        reader.check_ending(self.id)
+        stored = None
+        if self._may_have_earlier_stop(part):
+            with suppress(StatuswireError):
+                stored = await self.get()
+        self._end_stream(part, reader, stored)
         return whole
 
     async def ask(

@@ -4,7 +4,7 @@ import hashlib
 import json
 import sys
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from datetime import datetime
 from functools import partial
@@ -13,10 +13,12 @@ from typing import Any, Generic, TypeVar
 from .._arguments import Id, Priority, id_of, status_of
 from .._errors import BadRequestError, StatuswireError
 from .._json import Object, given, text_of
-from .._models import Question
+from .._models import Question, StoredRun
 from .._run import TrackingScope
 from .._worker import current_worker
+from .answers import Answers
 from .delivery import Attempt
+from .model_gaps import Gaps
 from .outcome import Waiting
 from .stream import StreamReader
 from .worker import JobWorker
@@ -35,6 +37,7 @@ class BaseJob(TrackingScope, Generic[Q]):
         self._attempt = attempt
         self._asked: Counter[str] = Counter()
         self._steps: dict[str, object] = {}
+        self._answers = Answers(lambda part, text: attempt.worker.write(text, part, replace=True))
 
     @property
     def retries(self) -> int:
@@ -50,12 +53,15 @@ class BaseJob(TrackingScope, Generic[Q]):
         """Appends text to a part; None counts as empty."""
         self._check("write")
         self._core.write(text_of(text), part, category)
+        if text:
+            self._answers.note_write(part, replaces=False)
         return self._queued
 
     def replace(self, text: str, *, part: Id = "answer", category: str | None = None) -> Q:
         """Replaces the text of a part."""
         self._check("replace")
         self._core.write(text_of(text), part, category, replace=True)
+        self._answers.note_write(part, replaces=True)
         return self._queued
 
     def progress(self, text: str, done: int | None = None, total: int | None = None) -> Q:
@@ -80,12 +86,33 @@ class BaseJob(TrackingScope, Generic[Q]):
         self._core.publish_later(partial(status_of, category, text, metadata, priority, id, timestamp))
         return self._queued
 
+    def _begin_stream(
+        self, items: object, part: Id, text: Callable[[Any], str | None] | None, require_end: bool | None
+    ) -> StreamReader:
+        answer = self._answers.of(part)
+        reader = StreamReader(items, text, require_end, answer.gaps)
+        answer.gaps = Gaps()  # unless the stream comes to its end
+        return reader
+
     def _write_item(self, item: object, part: Id, reader: StreamReader) -> str:
         """Writes one item of a stream, and returns its text."""
         self._check("stream")
-        piece = reader.read(item)
-        self._core.write(piece, part)
-        return piece
+        written, own = reader.read(item)
+        self._core.write(written, part)
+        return own
+
+    def _may_have_earlier_stop(self, part: Id) -> bool:
+        """The parts of an earlier attempt stay unless it has failed, and so does what it has said about a stop."""
+        may_have_parts = self.resumed or self._core.run.attempt > self.retries + 1
+        return may_have_parts and self._answers.of(part).said is None
+
+    def _end_stream(self, part: Id, reader: StreamReader, stored: StoredRun | None) -> None:
+        self._check("stream")
+        reader.check_ending(self.id)
+        answer = self._answers.of(part)
+        if answer.said is None:
+            answer.inherit(stored.parts if stored else {}, self.resumed)
+        self._answers.end_stream(answer, reader.gaps, reader.early_stop)
 
     @contextmanager
     def _working(self) -> Iterator[None]:
@@ -98,6 +125,7 @@ class BaseJob(TrackingScope, Generic[Q]):
             if isinstance(error, GeneratorExit) or self._core.background.inherited:
                 raise  # the event loop is gone, or a forked child is leaving through its parent's call
             self._attempt.error = error
+        self._answers.close()
         current_worker.set(self._outer)
         self._thread, self._core.in_block = None, False
 

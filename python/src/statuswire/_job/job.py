@@ -1,11 +1,13 @@
 """The job call of the synchronous client."""
 
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from time import sleep
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from .._arguments import Duration, Id
 from .._background import wait
+from .._errors import StatuswireError
 from .._models import StoredRun
 from .._opening import opened
 from .._options import JobStepOptions, takes
@@ -13,7 +15,6 @@ from .._questions import question_of
 from .base import BaseJob, check_function
 from .delivery import Delivery
 from .outcome import check_finished
-from .stream import StreamReader
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack  # typing has it from Python 3.11
@@ -32,27 +33,29 @@ class Job(BaseJob[None]):
         *,
         part: Id = "answer",
         text: Callable[[T], str | None] | None = None,
-        require_end: bool = False,
+        require_end: bool | None = None,
     ) -> str:
         """Writes a whole stream to a part, closes it, and returns its text.
 
         It raises if the work was told to stop, even if the stream has simply ended. It raises StreamError if a
-        model's stream says that it failed.
+        model's stream fails or is cut. If the model stops early, as at its length limit, the run says so.
 
         Args:
             text: Returns an item's text. Strings and the streams of the common models' SDKs need none.
-            require_end: Raises StreamError if a model's stream closes before its ending, or if the stream has no
-                item. By default, a missing ending is only a warning, because some hosts never send one. It also
-                only warns if a whole answer may have none, as with strings, LangChain, Gemini, Ollama or Bedrock.
+            require_end: False is for a host that sends no ending. True also refuses a stream of your own that has
+                no item.
         """
-        reader = StreamReader(items, text, require_end)
+        reader = self._begin_stream(items, part, text, require_end)
         try:
             whole = "".join([self._write_item(item, part, reader) for item in items])
         finally:
             if hasattr(items, "close"):
                 items.close()
-        self._check("stream")
-        reader.check_ending(self.id)
+        stored = None
+        if self._may_have_earlier_stop(part):
+            with suppress(StatuswireError):
+                stored = self.get()
+        self._end_stream(part, reader, stored)
         return whole
 
     def ask(

@@ -1,52 +1,43 @@
-"""What an item of a model's stream can say: its text, and how the answer ends."""
+"""What an item of a model's stream can say: its text, where a message ends, and how the answer ends."""
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from enum import Enum
 from typing import Any, Literal, NamedTuple
 
 from .._errors import StreamError
-
-# The reasons of a whole answer, in lower case.
-ANTHROPIC_REASONS = ("end_turn", "stop_sequence", "tool_use")
-BEDROCK_REASONS = ANTHROPIC_REASONS
-RESPONSE_REASONS = ("completed",)
-GEMINI_REASONS = ("stop",)
-OLLAMA_REASONS = ("stop",)
-_COHERE_REASONS = ("complete", "tool_call")
-_COMPATIBLE_HOST_REASONS = ("eos", "eos_token", *ANTHROPIC_REASONS)
-CHAT_REASONS = ("stop", "tool_calls", "function_call", *_COMPATIBLE_HOST_REASONS)
-ANY_HOST_REASONS = (*CHAT_REASONS, *RESPONSE_REASONS, *_COHERE_REASONS)
-
-# Reasons with which a host gives up. OpenAI has none, but compatible hosts and Anthropic do.
-FAILURE_REASONS = (
-    "error",
-    "abort",
-    "cancelled",
-    "failed",
-    "network_error",
-    "insufficient_system_resource",
-    "server_timeout",
-    "schema_enforcement_failed",
-)
-_MAX_REASON_LENGTH = 64
+from .model_reasons import EarlyStop, early_stop_of, is_failure_reason
 
 AnswerState = Literal["begun", "open", "seen", "unsure", "ended"]
 """`begun` is an answer's first item, `open` a later one, and `seen` one that may also follow the ending. `unsure` is
 text whose answer may be whole without an ending."""
 
+REFUSED = early_stop_of("refusal")
+
 
 class ModelEvent(NamedTuple):
     text: object = None
     state: AnswerState | None = None
-    early_reason: str | None = None
-    """Why the model has stopped, unless the reason is a good one."""
+    early_stop: EarlyStop | None = None
     failure: StreamError | None = None
     possible_failure: StreamError | None = None
-    """A failure that may be the application's own item. It counts only if the answer breaks off there."""
+    """A failure that may be the application's own item. It counts if the answer breaks off there."""
     has_error_form: bool = False
-    """The possible failure has only the fields of the host's errors, so ignoring it is worth a warning."""
+    """The possible failure has only the fields of the host's errors, so it counts unless the model's text follows."""
     changes_format: bool = False
     """The item also counts in a stream that has had another format."""
+    divides_before: bool = False
+    """A message ends before the item's text."""
+    divides_after: bool = False
+    message_key: object = None
+    """Differs between two messages."""
+    reply_id: str = ""
+    """The host's id of the reply. Some hosts send an ending with each piece of one reply."""
+
+    def ending_with(self, reason: object) -> "ModelEvent":
+        name = string_of(reason)
+        if is_failure_reason(name):
+            return self._replace(failure=failure_of(name))
+        return self._replace(state="ended", early_stop=early_stop_of(name))
 
 
 Format = Callable[[object, bool], ModelEvent | None]
@@ -60,12 +51,18 @@ def field(value: object, name: str, default: object = None) -> Any:
         return default
 
 
+def text_field(value: object, name: str) -> str:
+    return string_of(field(value, name))
+
+
 def has(value: object, name: str) -> bool:
     return field(value, name, ...) is not ...
 
 
 def has_only(value: object, *names: str) -> bool:
-    return set(value if isinstance(value, Mapping) else field(value, "__dict__", ())) <= set(names)
+    """An SDK's object has None in the fields that the host has not sent."""
+    fields = value if isinstance(value, Mapping) else field(value, "__dict__", {})
+    return all(name in names or content is None for name, content in fields.items())
 
 
 def string_of(value: object) -> str:
@@ -74,13 +71,45 @@ def string_of(value: object) -> str:
     return str.__str__(value) if isinstance(value, str) else ""
 
 
+def listed(value: object) -> list[Any]:
+    return list(value) if isinstance(value, list | tuple) else []
+
+
+def first_of(alternatives: object) -> Any:
+    return next((one for one in listed(alternatives) if not field(one, "index")), None)
+
+
+def is_object(value: object) -> bool:
+    return value is not None and not isinstance(value, str | bytes | int | float | list | tuple)
+
+
 def failure_of(cause: object) -> StreamError:
-    detail = string_of(field(cause, "message")) or string_of(cause)
+    detail = text_field(cause, "message") or string_of(cause)
     return StreamError("the model's stream has failed" + (f": {detail}" if detail else ""))
 
 
-def ended(reason: object, good: Collection[str], text: object = None) -> ModelEvent:
-    name = string_of(reason)[:_MAX_REASON_LENGTH] or "unknown"
-    if name in FAILURE_REASONS:
-        return ModelEvent(failure=failure_of(name))
-    return ModelEvent(text, "ended", None if name.lower() in good else name)
+def ended(reason: object) -> ModelEvent:
+    return ModelEvent().ending_with(reason)
+
+
+def error_in(value: object) -> object:
+    error = field(value, "error")
+    return error if isinstance(error, str | Mapping) or text_field(error, "message") else None
+
+
+def read_error(item: object, is_expected: bool) -> ModelEvent | None:
+    """For an item with `error` in a stream of a known format. Hosts add fields of their own."""
+    error = error_in(item) if is_expected else None
+    if not error:
+        return None
+    has_form = has_only(item, "error", "error_type", "choices", "request_id")
+    return ModelEvent(possible_failure=failure_of(error), has_error_form=has_form)
+
+
+def read_first_error(item: object, _is_expected: bool) -> ModelEvent | None:
+    """For an item before the first of any format. With nothing else to go by, `error` too must have a host's fields."""
+    error = field(item, "error")
+    if not text_field(error, "message") or all(field(error, name) is None for name in ("type", "code", "status")):
+        return None
+    has_form = has_only(item, "type", "error", "request_id") and field(item, "type") in (None, "error")
+    return ModelEvent(possible_failure=failure_of(error), has_error_form=True) if has_form else None

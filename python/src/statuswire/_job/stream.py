@@ -1,37 +1,58 @@
 """Follows the items of one stream. Models' SDKs end a stream without an error when a gateway closes it."""
 
 from collections.abc import Callable
+from types import FrameType
 from typing import Any, Literal
 
 from .._errors import StreamError, log
 from .._json import is_text, text_of
-from .model_events import AnswerState, Format, ModelEvent, string_of
+from .model_events import AnswerState, Format, ModelEvent, field, string_of
 from .model_formats import readings_of
+from .model_gaps import Gaps
+from .model_reasons import EarlyStop, lasting
 
-_CUT = "the model's stream was closed before its ending"
+_CUT = "the model's stream was closed before its ending: if your host never sends one, pass require_end=False"
+_SDK_PACKAGES = ("openai.", "anthropic.", "google.genai.", "mistralai.", "ollama.", "botocore.")
 
 
 class StreamReader:
-    def __init__(self, items: object, text: Callable[[Any], str | None] | None, require_end: bool) -> None:
+    def __init__(
+        self, items: object, text: Callable[[Any], str | None] | None, require_end: bool | None, gaps: Gaps
+    ) -> None:
+        self.gaps = gaps
+        self.early_stop: EarlyStop | None = None
         self._text = text
         self._require_end = require_end
-        self._is_from_sdk = type(items).__module__.partition(".")[0] in ("openai", "anthropic")
+        self._is_from_sdk = f"{_module_of(items)}.".startswith(_SDK_PACKAGES)
         self._format: Format | None = None
         self._state: Literal["open", "unsure", "ended"] | None = None  # of the last answer so far
-        self._early_reason: str | None = None
         self._possible_failure: StreamError | None = None  # it counts unless the model goes on
+        self._host_failure: StreamError | None = None  # it counts unless the model's text follows
         self._has_error_form = False
         self._has_ignored_text = False
         self._has_known_shape = False
         self._has_model_items = False
         self._unreadable: TypeError | None = None  # it counts unless a model's item follows
         self._is_empty = True
+        self._has_text = False
         self._was_cut = False
 
-    def read(self, item: object) -> str:
-        """Returns the item's text. Raises if a model's item reports a failure."""
+    def read(self, item: object) -> tuple[str, str]:
+        """Returns what to write, and what to add to the stream's own text. Raises if a model's item reports a failure.
+
+        The two differ in the gap that divides the stream's first text from an earlier stream's.
+        """
         self._is_empty = False
         event = None if item is None or type(item) is str else self._follow(item)
+        piece = self._piece_of(item, event)
+        if piece and not self._has_model_items:  # in a stream of no known format, any text counts as the model's
+            self._host_failure = None
+        written = self.gaps.before(piece, event) + piece
+        own = written if self._has_text else piece
+        self._has_text |= piece != ""
+        return written, own
+
+    def _piece_of(self, item: object, event: ModelEvent | None) -> str:
         if self._text:
             return text_of(self._text(item))
         own_text = item if event is None else event.text
@@ -66,14 +87,19 @@ class StreamReader:
             raise event.failure
         if self._state == "open":
             self._possible_failure = event.possible_failure or self._possible_failure
-        self._has_error_form |= event.has_error_form
+        if event.has_error_form:
+            self._host_failure = event.possible_failure
+            self._has_error_form = True
+        elif string_of(event.text):
+            self._host_failure = None
         if event.state:
             self._advance(format, event.state)
-        self._early_reason = event.early_reason or self._early_reason
+        if event.early_stop or event.state in ("begun", "open", "unsure"):
+            self.early_stop = lasting(self.early_stop) or event.early_stop
         return event
 
     def _advance(self, format: Format, state: AnswerState) -> None:
-        if state == "seen" and self._state:
+        if (state == "seen" and self._state) or (state == "unsure" and self._state == "open"):
             return
         if state == "begun":
             self._raise_possible_failure()
@@ -88,17 +114,17 @@ class StreamReader:
 
     def check_ending(self, run: str) -> None:
         """Call it after the last item."""
+        self._raise_possible_failure()
+        if self._host_failure:
+            raise self._host_failure
         if self._unreadable and not self._has_model_items:
             raise self._unreadable
-        self._raise_possible_failure()
-        if self._is_cut():
-            if self._require_end:
-                raise StreamError(_CUT, code="stream_cut")
-            log.warning("the text of the run %r may be cut: %s. With require_end, that is an error", run, _CUT)
-        elif self._require_end and self._state != "ended":
-            log.warning("the text of the run %r may be cut: require_end cannot check this stream", run)
-        if reason := self._early_reason:
-            log.warning("the model has stopped its answer for the run %r early, with the reason %s", run, reason)
+        if self._is_cut() and self._require_end is not False:
+            raise StreamError(_CUT, code="stream_cut")
+        if self._has_model_items:
+            self.gaps.end_stream()
+        if stop := lasting(self.early_stop):
+            log.warning("the model has stopped its answer for the run %r early, with the reason %s", run, stop.reason)
         if self._has_error_form:
             log.warning("an item for the run %r looks like an error, but it may be the application's own", run)
         if self._has_ignored_text and not self._text:
@@ -106,8 +132,14 @@ class StreamReader:
 
     def _is_cut(self) -> bool:
         if self._is_empty:
-            return self._is_from_sdk or self._require_end
+            return self._is_from_sdk or self._require_end is True
         return self._was_cut or self._state == "open"
+
+
+def _module_of(items: object) -> object:
+    """A generator has no class of its own, so this is the module that defines its function."""
+    frame = field(items, "gi_frame") or field(items, "ag_frame")
+    return frame.f_globals.get("__name__") if isinstance(frame, FrameType) else type(items).__module__
 
 
 def _is_text(value: object) -> bool:
