@@ -79,7 +79,8 @@ func TestElementShowsTheWholeRun(t *testing.T) {
 // during an outage, and of a read-only link's page. It also saves screenshots.
 func TestLogsAndLinksInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
-	runElementTests(t, "element-log.mjs", "element-search.mjs", "element-retry.mjs", "element-markdown.mjs", "element-loading.mjs",
+	runElementTests(t, "element-log.mjs", "element-search.mjs", "element-retry.mjs", "element-stop.mjs",
+		"element-markdown.mjs", "element-loading.mjs",
 		"share.mjs", "share-terms.mjs")
 }
 

@@ -62,6 +62,11 @@ for (const [name, sourceOf] of Object.entries(cutStreams)) {
   });
 }
 
+test("ai: a UI message stream lacks the host's reason, so one that the SDK does not know is an early stop", MAY_HANG, async (t) => {
+  const { state, parts } = await streamed(t, () => scripted([[...says("a"), ...finish("other", "new_reason")]]).toUIMessageStream());
+  assert.deepEqual([state, parts["answer.stopped_early"]], ["completed", "other: other"]);
+});
+
 test("ai: a result needs no fullStream", MAY_HANG, async (t) => {
   const { stream, textStream, steps } = scripted([[...says("a"), ...finish("length", "length")]]);
   assert.deepEqual((await streamed(t, () => ({ stream, textStream, steps }))).parts, { answer: "a", "answer.stopped_early": "length: length" });

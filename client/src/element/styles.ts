@@ -31,7 +31,6 @@ bdi, p { margin: 0; overflow-wrap: anywhere; white-space: pre-line }
 .head, .controls, .progress, .notice { display: flex; flex-wrap: wrap; align-items: center; gap: .35em .6em }
 .note, .error, .state, .notice, .link { font-size: .875em }
 .note { color: var(--_muted) }
-.stopped-early { color: var(--_warning) }
 .error { white-space: pre-wrap }
 .error:not(.note) { color: var(--_danger) }
 .run {
@@ -102,7 +101,7 @@ button.title[aria-expanded=true]::before { rotate: 45deg }
 @media (prefers-reduced-motion: no-preference) { .running::before { animation: spin 1.2s steps(12) infinite } }
 @keyframes spin { to { rotate: 1turn } }
 .running { color: var(--statuswire-accent, light-dark(#1d4ed8, #8ab8ff)) }
-.waiting, .cancelling, .retrying { color: var(--_warning) }
+.waiting, .cancelling, .retrying, .stopped-early { color: var(--_warning) }
 .completed { color: var(--_success) }
 .failed, .timed-out { color: var(--_danger) }
 .button, .input {

@@ -1,7 +1,15 @@
 // What the element says about a run and its questions. Pure.
 
 import { causeIn, stopSuffix } from "../runs/early-stop.ts";
-import { hasEnded, type Question, type Run, type RunSummary, shownAttempt, type StepCounts } from "../runs/run.ts";
+import {
+  entryOf,
+  hasEnded,
+  type Question,
+  type Run,
+  type RunSummary,
+  shownAttempt,
+  type StepCounts,
+} from "../runs/run.ts";
 import { fieldsOf, isObject } from "../status.ts";
 import { fill, type Labels } from "./labels.ts";
 
@@ -69,17 +77,17 @@ export const textsOf = ({ parts }: Run): [string, string][] =>
 
 /** A line for each answer that has stopped early. It names the part if the run has several. */
 export function stopsOf(run: Run, labels: Labels): string {
-  const byCause = new Map([
-    ["length", labels.stoppedAtLength],
-    ["refusal", labels.stoppedByRefusal],
-    ["filter", labels.stoppedByFilter],
-    ["steps", labels.stoppedAtSteps],
-  ]);
+  const byCause = {
+    length: labels.stoppedAtLength,
+    refusal: labels.stoppedByRefusal,
+    filter: labels.stoppedByFilter,
+    steps: labels.stoppedAtSteps,
+  };
   return Object.entries(run.parts)
     .filter(([name, text]) => name.endsWith(stopSuffix) && text)
     .map(([name, text]) => {
       const prefix = textsOf(run).length > 1 ? `${name.slice(0, -stopSuffix.length)}: ` : "";
-      return prefix + (byCause.get(causeIn(text)) ?? labels.stoppedEarly);
+      return prefix + (entryOf(byCause, causeIn(text)) ?? labels.stoppedEarly);
     })
     .join("\n");
 }

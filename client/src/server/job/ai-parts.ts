@@ -74,9 +74,10 @@ function eventOf(part: Fields): ModelEvent {
 }
 
 /** The SDK finishes a step even if the host has sent no ending. Its reason for that differs between versions. */
-function endingOf({ finishReason, rawFinishReason }: Fields): ModelEvent {
+function endingOf(part: Fields): ModelEvent {
+  const { finishReason, rawFinishReason } = part;
   if (isFailureReason(rawFinishReason)) return { failure: failureOf(rawFinishReason) };
-  const hasNoReason = finishReason === "other" && !rawFinishReason;
+  const hasNoReason = finishReason === "other" && "rawFinishReason" in part && !rawFinishReason;
   if (hasNoReason || finishReason === "interrupted" || finishReason === "unknown") return { state: "cut" };
   // The SDK has no reason of its own for pause_turn, and takes a refusal for a filter.
   const hidesReason = finishReason === "other" || finishReason === "stop" || rawFinishReason === "refusal";
