@@ -81,7 +81,8 @@ function endingOf(part: Fields): ModelEvent {
   if (hasNoReason || finishReason === "interrupted" || finishReason === "unknown") return { state: "cut" };
   // The SDK has no reason of its own for pause_turn, and takes a refusal for a filter.
   const hidesReason = finishReason === "other" || finishReason === "stop" || rawFinishReason === "refusal";
-  return ended((hidesReason && rawFinishReason) || (finishReason ?? "stop")); // a UI message stream may have none
+  const reason = (hidesReason && rawFinishReason) || (finishReason ?? "stop"); // a UI message stream may have none
+  return { ...ended(reason), mayBeCut: reason === "other" && !rawFinishReason };
 }
 
 /** A UI message stream lacks `stoppedBy`. */

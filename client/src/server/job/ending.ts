@@ -38,6 +38,7 @@ export class Ending {
   /** The agent's tool calls that have no result. */
   readonly #openToolCalls = new Set<unknown>();
   #hasToolResults = false;
+  #isInTextBlock = false;
   #hasKnownShape = false;
   #beganWithOtherItem = false;
   #wasCut = false;
@@ -114,7 +115,7 @@ export class Ending {
     const isHint = event.mayBeOwn && format !== this.#format;
     const isDoubtful = isHint || (event.mayBeOwn && this.#answer.state === "ended");
     if (event.failure && !isDoubtful) throw (this.#possibleFailure ?? event.failure).error;
-    const state = isHint ? "hinted" : event.state;
+    const state = isHint ? "hinted" : this.#stateOf(event);
     const canBreakOff = this.#answer.state === "open" || this.#answer.state === "paused";
     if (canBreakOff) this.#possibleFailure = event.failure ?? event.possibleFailure ?? this.#possibleFailure;
     if (event.text) this.#hostFailure = undefined;
@@ -124,6 +125,12 @@ export class Ending {
     this.hasModelItems ||= state ? state !== "hinted" : event.text !== undefined;
     this.hasErrorForm ||= event.hasErrorForm === true;
     this.#noteStop(event);
+  }
+
+  #stateOf({ state, aiPart, mayBeCut }: ModelEvent): AnswerState | undefined {
+    if (aiPart?.type === "text-delta") this.#isInTextBlock = true;
+    if (aiPart?.type === "text-end") this.#isInTextBlock = false;
+    return mayBeCut && this.#isInTextBlock ? "cut" : state;
   }
 
   #noteStop({ state, earlyStop, toolCall, toolResult, endsAtTools }: ModelEvent): void {

@@ -41,6 +41,8 @@ export interface ModelEvent {
   readonly replyId?: unknown;
   /** A copy of the fields of the AI SDK's part. */
   readonly aiPart?: { readonly type: unknown; readonly text: unknown };
+  /** The reason is unknown or missing. If a block of text has not ended, it is missing. */
+  readonly mayBeCut?: boolean;
   /** The id of a tool call that begins, or that gets its result. */
   readonly toolCall?: unknown;
   readonly toolResult?: unknown;
