@@ -68,8 +68,11 @@ export function bullmq(job: BullJob, token: string | undefined = job?.token): Jo
       return (await plannedRetry(job, error)) || isRedelivered(job, token);
     },
     postpone: (millis) => postpone(job, token, millis),
+    giveUp: ({ message }) => unrecoverable(message),
   };
 }
+
+const unrecoverable = (message: string): Error => Object.assign(new Error(message), { name: "UnrecoverableError" });
 
 /** A scheduler adds each job when the one before it starts, so such a job counts from the time at which it is due. */
 function enqueuedAt({ timestamp, repeatJobKey, opts }: BullJob): Date | undefined {
@@ -88,7 +91,7 @@ function successorsOf(job: BullJob, token: string | undefined): Successors | und
   if (!hasParent(job)) return undefined;
   return {
     wasPostponed: (job.attemptsStarted ?? Infinity) > job.attemptsMade + 1,
-    drop: () => Object.assign(new Error("the job was cancelled"), { name: "UnrecoverableError" }),
+    drop: () => unrecoverable("the job was cancelled"),
     postponeLook: async (millis) => postpone(job, token, await limitedLookMillis(workerOf(job), millis)),
   };
 }

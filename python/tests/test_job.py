@@ -104,8 +104,8 @@ def test_a_result_that_cannot_be_stored_is_omitted(sw, c, result):
     assert sw.get_run(c, "j").result == {"result_omitted": True}
     with pytest.raises(ValueError, match="boom"):
         sw.job(c, "k", lambda job: fail(job.step("s", lambda step: result)))
-    with pytest.raises(StatuswireError, match="too large or not JSON"):
-        sw.job(c, "k", lambda job: job.step("s", forbidden))
+    with pytest.raises(StatuswireError, match=r"cannot be restored.*decode"):
+        sw.job(c, "k", lambda job: len(job.step("s", forbidden)))
 
 
 def test_a_named_pause_and_keep_text_continue_the_text(sw, c):

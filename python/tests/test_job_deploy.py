@@ -6,6 +6,8 @@ from types import ModuleType
 import pydantic
 import pytest
 
+from statuswire import StatuswireError
+
 IMPORTS = """
 import typing
 from dataclasses import dataclass, field
@@ -123,10 +125,13 @@ def test_a_model_that_has_become_a_dataclass_keeps_its_values(deploy, stored):
     assert skip() == new(total=1)
 
 
-def test_a_dataclass_that_has_become_a_model_gives_the_json_and_no_defaults(deploy, stored, caplog):
+def test_a_dataclass_that_has_become_a_model_gives_an_error_and_no_defaults(deploy, stored):
     skip = stored(deploy(DATACLASS, "total: int = 0")(total=1))
     deploy(MODEL, "total: int = 0")
-    assert (skip(), "as JSON" in caplog.text) == ({"total": 1}, True)
+    quote = skip()
+    with pytest.raises(StatuswireError, match="decode"):
+        _ = quote.total
+    assert skip(decode=dict) == {"total": 1}
 
 
 @pytest.mark.parametrize("head", [DATACLASS, MODEL])

@@ -283,7 +283,7 @@ class Script:
 
 
 @pytest.mark.parametrize("is_async", [False, True], ids=["sync", "async"])
-@pytest.mark.parametrize("name", CASES)
+@pytest.mark.parametrize("name", [name for name, deliveries in CASES.items() if not deliveries[0].get("signal")])
 def test_outcome(server, proxy, sw, c, name, is_async, caplog):
     caplog.set_level(logging.INFO, "statuswire")
     for delivery in CASES[name]:

@@ -17,7 +17,7 @@ from zoneinfo import ZoneInfo
 import pydantic
 import pytest
 
-from statuswire import AsyncClient, BadRequestError, Client
+from statuswire import AsyncClient, BadRequestError, Client, StatuswireError
 from statuswire._job.typed import from_typed
 
 
@@ -142,6 +142,22 @@ def test_the_first_attempt_warns_of_what_cannot_be_restored(sw, c, caplog):
         assert f"'{n}.Price'" in caplog.messages[n] and "decode" in caplog.messages[n]
 
 
+def test_a_later_attempt_gets_an_error_when_it_uses_what_cannot_be_restored(sw, c):
+    uses = [bool, str, len, lambda v: v == "a", lambda v: "a" + v, lambda v: v.upper, lambda v: isinstance(v, Name)]
+    for n, result in enumerate([Name("a"), object(), "x" * 40_000, {Name("a")}]):
+        restored = retried(sw, c, result, n)
+        for use in uses:
+            with pytest.raises(StatuswireError, match=f"'{n}.Price'.*decode"):
+                use(restored)
+    inside = retried(sw, c, {"total": Decimal(1), "names": [Name("a")]}, "inside")
+    assert exactly(inside["total"]) == exactly(Decimal(1))
+    with pytest.raises(StatuswireError, match=r"Name.*decode"):
+        inside["names"][0].upper()
+    sw.job(c, "all", lambda job: inside["names"])
+    sw.job(c, "one", lambda job: inside["names"][0])
+    assert [sw.get_run(c, id).result for id in ("all", "one")] == [["a"], "a"]
+
+
 def test_encode_and_decode_restore_any_value(sw, c, caplog):
     assert exactly(retried(sw, c, Name("a"), "a", decode=Name)) == exactly(Name("a"))
     assert retried(sw, c, "x" * 40_000, "b", encode=len, decode=lambda length: "x" * length) == "x" * 40_000
@@ -150,15 +166,17 @@ def test_encode_and_decode_restore_any_value(sw, c, caplog):
         sw.job(c, "c", lambda job: job.step("s", pytest.fail, encode=len))
 
 
-def test_the_json_is_stored_if_the_server_rejects_the_types(server, proxy, c, caplog):
+def test_a_later_attempt_gets_no_other_value_if_the_server_rejects_the_types(server, proxy, c, caplog):
     proxy.intercept = lambda request: setattr(request, "body", request.body.replace(b"typed_result", b"other_fields"))
     with Client(proxy.url, server.token) as sw:
-        assert retried(sw, c, Decimal(40)) == "40"
-    assert "'j.Price' as JSON" in caplog.text
+        restored = retried(sw, c, Decimal(40))
+    with pytest.raises(StatuswireError, match="decode"):
+        str(restored)
+    assert "'j.Price'" in caplog.text
 
 
 @pytest.mark.parametrize("name", ["builtins:print", "io:StringIO", "this:s", "print", "pathlib:os.getcwd"])
 def test_stored_data_calls_and_imports_nothing(name):
     with pytest.raises(TypeError, match="cannot be restored"):
-        from_typed([name])
+        from_typed([name], None, pytest.fail, pytest.fail)
     assert "this" not in sys.modules

@@ -165,6 +165,16 @@ for (const attempts of [1, 2]) {
   });
 }
 
+queueTest("work that a shutdown may have cut short is not retried", async ({ add, serve, has, reaches }) => {
+  const shutdown = new AbortController();
+  serve((job) => untilStopped(job).catch(() => "half"), { signal: shutdown.signal });
+  const task = await add({ attempts: 3 });
+  await reaches(() => true);
+  shutdown.abort();
+  await becomes(task, "failed");
+  await has({ state: "failed", attempt: 1 });
+});
+
 for (const [name, finish, wanted] of [["returns", () => "first", { state: "completed" }], ["throws", boom, { queued: true, error: "boom" }]]) {
   queueTest(`a duplicate uses no retry, and the worker that lost its lock ${name}`, async ({ queue, add, serve, has, reaches }) => {
     const gate = deferred();

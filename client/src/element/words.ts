@@ -123,6 +123,7 @@ function resultOf({ result, error }: Run, labels: Labels, hasLink: boolean): (st
     hasLink && "link",
     typeof code === "number" && "exit_code",
     isIncomplete === true && "output_incomplete",
+    error !== undefined && "outcome_unknown", // the error says it
   ];
   const { url } = fieldsOf(fieldsOf(result).link);
   const address = typeof url === "string" && { link: url }; // without a button, only its address is shown

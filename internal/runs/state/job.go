@@ -111,6 +111,9 @@ func (r Record) leftAfterCancel(facts Facts) Record {
 	return r.updated(facts)
 }
 
+// unknownOutcome is the result of a failed job whose work may have finished, and so cannot count as cancelled.
+const unknownOutcome = `{"outcome_unknown":true}`
+
 // jobEnd corrects the end that a job's worker requests. It may know neither of a recent cancel, nor of
 // a commit that a restore has lost.
 func (r Record) jobEnd(req status.RunRequest, facts Facts) status.RunRequest {
@@ -121,6 +124,7 @@ func (r Record) jobEnd(req status.RunRequest, facts Facts) status.RunRequest {
 			req.Error = r.endWithoutWorker().Error
 		}
 		req.State = status.RunFailed
+	case req.State == status.RunFailed && sameJSON(req.Result, []byte(unknownOutcome)):
 	case r.CancelRequested && r.CancelledAt.IsZero():
 		req.State = status.RunCancelled
 	}

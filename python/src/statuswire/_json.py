@@ -13,6 +13,7 @@ from typing import Any
 from uuid import UUID
 
 from ._errors import BadRequestError
+from ._unrestorable import is_unrestorable, json_of
 
 Object = dict[str, Any]
 
@@ -32,6 +33,8 @@ def plain(value: Any, depth: int = 0) -> Any:
     """Returns a copy that has only JSON's types. NaN and infinity become None, as in JavaScript."""
     if depth > _MAX_DEPTH:
         raise BadRequestError("a value contains itself, or is nested too deeply for JSON", code="too_deep")
+    if is_unrestorable(value):
+        return json_of(value)
     if isinstance(value, BaseException):  # also one that is a dataclass: its fields can quote a secret
         raise BadRequestError(f"a value of type {type(value).__name__} has no JSON form: convert it", code="not_json")
     if isinstance(value, Enum):

@@ -61,7 +61,7 @@ describe("the job call", { concurrency: 3 }, () => {
       assert.deepEqual((await get(id)).result, { result_omitted: true });
     }
     await assert.rejects(job(({ step }) => step("s", () => "x".repeat(40_000)).then(boom)), /boom/);
-    await assert.rejects(job(({ step }) => step("s", boom)), /its result was not stored/);
+    await assert.rejects(job(({ step }) => step("s", boom).then(({ length }) => length)), /cannot be restored.*decode/);
   });
 
   jobTest("text beyond the buffer is marked as missing, and replaced text takes no space", async ({ job, get }) => {

@@ -103,6 +103,8 @@ function performerOf(t, world, seen, shutdown) {
       return job.stream(pieces());
     },
     notice_stop: (job) => until(() => job.signal.aborted, "the job's signal"),
+    read_signal: (job) => void job.signal,
+    begin_shutdown: () => shutdown.abort(),
     deadline(job) {
       shutdown.abort(new DOMException("deadline", "TimeoutError"));
       return untilStopped(job);
@@ -167,6 +169,7 @@ describe("the outcomes of the job call", { concurrency: 3 }, () => {
   after(() => server.close());
 
   for (const [name, deliveries] of Object.entries(cases)) {
+    if (deliveries[0].signal === false) continue;
     test(name, MAY_HANG, async (t) => {
       const world = await begin(t);
       for (const delivery of deliveries) await deliver(t, world, delivery);

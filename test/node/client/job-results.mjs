@@ -69,6 +69,40 @@ test("the first attempt warns of what cannot be restored", MAY_HANG, async (t) =
   }
 });
 
+test("Temporal's values keep their types", MAY_HANG, async (t) => {
+  const world = await begin(t);
+  const saturday = Temporal.PlainDate.from("2027-01-09");
+  const hebrew = saturday.withCalendar("hebrew");
+  const values = [
+    ...[saturday, hebrew].flatMap((date) => [date, date.toPlainYearMonth(), date.toPlainMonthDay(), date.toPlainDateTime("10:00:00.000000001")]),
+    Temporal.PlainTime.from("23:59"),
+    Temporal.Instant.fromEpochNanoseconds(-1n),
+    Temporal.ZonedDateTime.from("2026-10-25T02:30+01:00[Europe/Berlin]"),
+    Temporal.Duration.from({ months: -14, milliseconds: -1_500 }),
+  ];
+  const restored = await retried(world, "j", values);
+  const exactly = (value) => [value.constructor, value.toString(), value.milliseconds];
+  assert.deepEqual(restored.map(exactly), values.map(exactly));
+  assert.equal(restored[0].dayOfWeek, 6);
+  assert.deepEqual(warnings(), []);
+});
+
+test("a later attempt gets an error when it uses what cannot be restored", MAY_HANG, async (t) => {
+  const world = await begin(t);
+  const cycle = [];
+  cycle.push(cycle);
+  const uses = [(value) => value > 5, (value) => `${value}`, (value) => value.cents, (value) => ({ ...value }), (value) => value instanceof Money];
+  for (const [id, result] of [new Money(7), new (class Duration extends Money {})(7), "x".repeat(40_000), cycle].entries()) {
+    const restored = await retried(world, id, result);
+    for (const use of uses) assert.throws(() => use(restored), new RegExp(`"${id}.Price".*decode`));
+  }
+  const { due, prices } = await retried(world, "inside", { due: new Date(0), prices: [new Money(7)] });
+  assert.deepEqual(due, new Date(0));
+  assert.throws(() => prices[0] + 1, /Money.*decode/);
+  for (const [id, result] of [prices, prices[0]].entries()) await world.worker.job(world.c, `passed ${id}`, () => result);
+  assert.deepEqual([(await world.get("passed 0")).result, (await world.get("passed 1")).result], [[{ cents: 7 }], { cents: 7 }]);
+});
+
 test("encode and decode restore any value", MAY_HANG, async (t) => {
   const world = await begin(t);
   const long = "x".repeat(40_000);
@@ -78,8 +112,9 @@ test("encode and decode restore any value", MAY_HANG, async (t) => {
   await assert.rejects(world.job(({ step }) => step("s", assert.fail, { encode: String })), /together with decode/);
 });
 
-test("if the server rejects the types of a result, its JSON is stored", MAY_HANG, async (t) => {
+test("if the server rejects the types of a result, a later attempt gets no other value", MAY_HANG, async (t) => {
   const world = await begin(t, { fetch: (url, init) => fetch(url, { ...init, body: init.body?.replace("typed_result", "unknown") }) });
-  assert.equal(await retried(world, "j", new Date(0)), "1970-01-01T00:00:00.000Z");
-  assert.match(warnings()[0], /"j.Price".*as JSON/);
+  const restored = await retried(world, "j", new Date(0));
+  assert.throws(() => `${restored}`, /decode/);
+  assert.match(warnings()[0], /"j.Price".*decode/);
 });

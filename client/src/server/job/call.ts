@@ -6,6 +6,7 @@ import { checkId } from "../../runs/ids.ts";
 import { runPath } from "../api.ts";
 import { checkBufferOptions } from "../outbox.ts";
 import { readStoredRun } from "../stored.ts";
+import { warn } from "../warn.ts";
 import { heldMillisOf } from "./attempt.ts";
 import { isShutdown, outcomeOf, type Verdict } from "./decide.ts";
 import { Delivery, resultOwnerOf, type Target } from "./delivery.ts";
@@ -49,8 +50,18 @@ export async function runJob<T>(
   if (outcome) onOutcome?.(outcome);
   if (verdict.kind === "returned") return verdict.result as T;
   if (verdict.kind === "stored") return restoredResultOf(verdict.run, resultOwnerOf(target)) as T;
+  if (verdict.kind === "unknown") return giveUp(target, verdict.error as Error);
   if (outcome && !queue?.successors) return undefined;
   throw (await tellQueue(queue, verdict.kind, verdict.error)) ?? verdict.error;
+}
+
+/** Any other error would make a queue repeat the work, so the call returns unless the queue has an error for this. */
+async function giveUp(target: Target, error: Error): Promise<undefined> {
+  const { queue } = target.options;
+  warn(target, "it has failed", error);
+  const final = await (queue?.giveUp ? queue.giveUp(error) : queue?.successors?.drop());
+  if (final) throw final;
+  return undefined;
 }
 
 function checkOptions({ queue, signal, onOutcome }: JobOptions): void {
@@ -108,6 +119,7 @@ async function runStep<T>(
   if (verdict.kind === "stored") return restoredResultOf(verdict.run, resultOwnerOf(target)) as T;
   parent.stepIds.delete(id); // the work may retry it
   if (verdict.kind === "cancelled" || verdict.kind === "waiting") parent.unwinding ??= verdict;
+  if (verdict.kind === "unknown") parent.unknownStep ??= verdict.error as Error;
   throw verdict.error;
 }
 
@@ -181,7 +193,9 @@ function jobOf(delivery: Delivery): Job {
     get retries() {
       return Number(attempt.run.retries ?? 0);
     },
-    signal: delivery.signal,
+    get signal() {
+      return delivery.readSignal();
+    },
     part: (name) => ({ write: (text) => output.write(name, text ?? "") }),
     stream: (source, options = {}) => delivery.track(writeStream(delivery, get, source, options)),
     flush: () => delivery.target.requests.unlessDown(output.flush(), graceMillis).catch(() => {}),

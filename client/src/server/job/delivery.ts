@@ -50,6 +50,8 @@ export class Delivery {
   unwinding: Unwinding | undefined;
   /** Set while the last commit was refused, and once a stream was stopped. It takes the place of a return. */
   refusal: Exit | undefined;
+  /** The error of a step whose outcome is unknown. It counts even if the work catches it. */
+  unknownStep: Error | undefined;
   /** The calls of steps and commits that are in progress. */
   readonly #calls = new Set<Promise<unknown>>();
   /** The steps that have not reported yet. */
@@ -60,6 +62,10 @@ export class Delivery {
   #parentExit: Exit | undefined;
   #reported: Promise<void> = Promise.resolve();
   #isQuiet = false;
+  #hasReadSignal = false;
+  /** Whose `commit` has passed the point of no return in this attempt. */
+  #committedBy: "work" | "step" | undefined;
+  #mayBeCutShort = false;
 
   constructor(target: Target) {
     const { requests, conversation, id, options, parent } = target;
@@ -71,6 +77,17 @@ export class Delivery {
 
   get signal(): AbortSignal {
     return this.#aborted.signal;
+  }
+
+  /** The signal, for the work. */
+  readSignal(): AbortSignal {
+    this.#hasReadSignal = true;
+    return this.signal;
+  }
+
+  noteCommit(): void {
+    this.#committedBy = "work";
+    for (const outer of this.#outer()) outer.#committedBy ??= "step";
   }
 
   async run(work: () => unknown): Promise<Verdict> {
@@ -173,6 +190,7 @@ export class Delivery {
     try {
       this.check();
       exit = { kind: "returned", result: await work() };
+      this.#mayBeCutShort = this.#hasUsedAbortedSignal();
     } catch (error) {
       exit = this.#parentExit ?? { kind: "threw", error };
       if (!this.unwinding && !this.attempt.cancel) this.#stopSteps(error, exit);
@@ -181,6 +199,20 @@ export class Delivery {
     this.#phase = "reporting";
     this.output.close();
     return exit.kind === "returned" ? (this.refusal ?? exit) : exit;
+  }
+
+  /** A step's work can use the signals of the work around it too. */
+  #hasUsedAbortedSignal(): boolean {
+    const outer = this.#outer();
+    if (this.#committedBy || outer.some((one) => one.#committedBy === "work")) return false;
+    const ignoresCancel = this.target.options.cancelable === false && !this.signal.aborted;
+    return !ignoresCancel && [this, ...outer].some((one) => one.#hasReadSignal && one.signal.aborted);
+  }
+
+  /** The steps and the job that this step is inside. */
+  #outer(): Delivery[] {
+    const { parent } = this.target;
+    return parent ? [parent, ...parent.#outer()] : [];
   }
 
   async #decide(exit: Exit): Promise<Conclusion> {
@@ -192,11 +224,13 @@ export class Delivery {
       retry,
       unwinding: this.unwinding,
       cancel: this.attempt.cancel,
+      mayBeCutShort: this.#mayBeCutShort,
+      unknownStep: this.unknownStep,
       canPostpone: options.queue?.postpone !== undefined,
       isShutdown: isShutdown(options.signal),
       isOrphan: parent?.attempt.dismissal !== undefined,
-      errorFields: (thrown) => {
-        const { error, internalError } = failureOf(thrown, this.target, options.onError, hiddenJobError);
+      errorFields: (thrown, defaultForUsers = hiddenJobError) => {
+        const { error, internalError } = failureOf(thrown, this.target, options.onError, defaultForUsers);
         return errorFieldsOf(error, internalError);
       },
     });
@@ -216,18 +250,12 @@ export class Delivery {
     const { requests, parent } = this.target;
     const flush = async (): Promise<void> =>
       void (await Promise.all([this.output.flush(), ...[...this.#steps].map((step) => step.#reported)]));
-    if (body.state === "completed" && this.signal.aborted && !this.attempt.dismissal) {
-      this.attempt.warn(
-        "the work returned after its signal had aborted, so it counts as completed: " +
-          "if it was cut short, throw or use job.stream",
-      );
-    }
     const fields = {
       ...body,
       ...storedFormOf(body.result, resultOwnerOf(this.target)),
       ...(parent && route === "release" && { with_parent: true }),
     };
-    this.#reported = report(this.attempt, route, fields, flush).then(flush);
+    this.#reported = report(this.attempt, route, fields, flush, parent !== undefined).then(flush);
     try {
       // A step leaves the longer wait to its job, so that an outage does not hold up the work.
       await requests.unlessDown(

@@ -61,6 +61,7 @@ export class Guards {
       }
     }
     delivery.refusal = undefined;
+    delivery.noteCommit();
     return action();
   }
 

@@ -10,6 +10,7 @@ export async function report(
   route: Conclusion["route"],
   body: Conclusion["body"],
   flush: () => Promise<void>,
+  isStep: boolean,
 ): Promise<void> {
   try {
     await attempt.report(route, body, flush);
@@ -17,10 +18,17 @@ export async function report(
     if (attempt.dismissal) return;
     if (body.typed_result !== undefined) {
       attempt.warn(isOmitted(body.result) ? notStored : notRestored, error);
-      return report(attempt, route, { ...body, typed_result: undefined }, flush);
+      // A later attempt would compute with a step's JSON in place of its value.
+      return report(
+        attempt,
+        route,
+        { ...body, typed_result: undefined, ...(isStep && { result: omitted }) },
+        flush,
+        isStep,
+      );
     }
     if (body.result === undefined || isOmitted(body.result)) return attempt.dismiss("unreported", error);
     attempt.warn(notStored, error);
-    await report(attempt, route, { ...body, result: omitted }, flush);
+    await report(attempt, route, { ...body, result: omitted }, flush, isStep);
   }
 }

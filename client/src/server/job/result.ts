@@ -3,10 +3,11 @@
 import { bad } from "../../checks.ts";
 import { fieldsOf } from "../../status.ts";
 import type { Reply } from "../api.ts";
-import { resultForUsers } from "../failure.ts";
+import { resultForUsers, textOf } from "../failure.ts";
 import { utf8 } from "../hmac.ts";
-import { fromTyped, isPlain, toTyped } from "./typed.ts";
+import { fromTyped, isPlain, toTyped, typedAsLost } from "./typed.ts";
 import type { ResultCodec } from "./types.ts";
+import { unrestorable } from "./unrestorable.ts";
 
 const maxResultBytes = 32_768;
 const maxTypedBytes = 4 * maxResultBytes;
@@ -17,7 +18,8 @@ export const isOmitted = (result: unknown): boolean => fieldsOf(result).result_o
 export const notStored =
   "the result is not stored, so a later attempt cannot get it " +
   "(a step's options encode and decode can store a reference)";
-export const notRestored = "a later attempt gets the result as JSON (a step's option decode can convert that)";
+export const notRestored =
+  "a later attempt cannot use all of the result (a step's options decode and encode can restore it)";
 
 /** The run whose result it is. */
 export interface ResultOwner extends Pick<ResultCodec<unknown>, "decode"> {
@@ -30,27 +32,25 @@ export interface ResultOwner extends Pick<ResultCodec<unknown>, "decode"> {
 export function storedFormOf(value: unknown, { isStep, decode, warn }: ResultOwner): Reply {
   if (value === undefined) return {};
   const json = tried(() => jsonFormOf(value));
-  const typed = decode ? {} : tried(() => typedFormOf(value));
+  const typed = decode ? {} : typedFormOf(value, isStep);
   if ("error" in json && typed.value === undefined) warn(notStored, json.error);
   else if ("error" in json && !isStep) warn("pages do not get the result", json.error);
   else if ("error" in typed && isStep) warn(notRestored, typed.error);
   return { result: "error" in json ? omitted : json.value, typed_result: typed.value };
 }
 
-/** Returns the result of a completed run. Throws if a step's was not stored. */
+/** Returns the result of a completed run. What a step's result has lost throws when it is used. */
 export function restoredResultOf(run: Reply, { isStep, decode, warn }: ResultOwner): unknown {
   const typed = fieldsOf(run.typed_result);
+  const json = isOmitted(run.result) ? undefined : run.result;
+  const forLoss = (reason: string, itsJson: unknown): unknown => unrestorable(String(run.id), reason, itsJson);
   if (!decode && "javascript" in typed) {
-    const restored = tried(() => fromTyped(typed.javascript));
+    const restored = tried(() => fromTyped(typed.javascript, json, forLoss));
     if ("value" in restored) return restored.value;
+    if (isStep) return forLoss(textOf(restored.error), json);
     warn("its result is returned as JSON", restored.error);
   }
-  if (isStep && isOmitted(run.result)) {
-    bad(
-      `step ${JSON.stringify(run.id)} is completed, but its result was not stored: ` +
-        `return at most 32 KiB of JSON from a step`,
-    );
-  }
+  if (isStep && isOmitted(run.result)) return forLoss(`it is not at most ${maxResultBytes} bytes of JSON`, undefined);
   return decode ? decode(run.result ?? null) : run.result;
 }
 
@@ -60,10 +60,21 @@ function jsonFormOf(value: unknown): unknown {
   return forUsers === value ? copy : copyOf(forUsers, maxResultBytes);
 }
 
-/** Undefined if the JSON is enough. The server does not store a result of null. */
-function typedFormOf(value: unknown): unknown {
-  if (value !== null && !isOmitted(value) && isPlain(value)) return undefined;
-  return copyOf({ javascript: toTyped(value, maxTypedBytes) }, maxTypedBytes);
+/**
+ * No value if the JSON is enough. The server does not store a result of null.
+ * A step's form marks what is lost, so that a later attempt never computes with the JSON in its place.
+ */
+function typedFormOf(value: unknown, isStep: boolean): Tried {
+  let loss: { readonly error: string } | undefined;
+  const typed = tried(() => {
+    if (value !== null && isPlain(value) && !isOmitted(value)) return undefined;
+    const javascript = toTyped(value, maxTypedBytes, (reason) => (loss ??= { error: reason }));
+    return copyOf({ javascript }, maxTypedBytes);
+  });
+  if (!isStep) return loss ?? typed;
+  return "error" in typed
+    ? { ...typed, value: { javascript: typedAsLost(textOf(typed.error)) } }
+    : { ...typed, ...loss };
 }
 
 function copyOf(value: unknown, maxBytes: number): unknown {
@@ -75,7 +86,12 @@ function copyOf(value: unknown, maxBytes: number): unknown {
   return JSON.parse(json);
 }
 
-function tried(compute: () => unknown): { readonly value?: unknown; readonly error?: unknown } {
+interface Tried {
+  readonly value?: unknown;
+  readonly error?: unknown;
+}
+
+function tried(compute: () => unknown): Tried {
   try {
     return { value: compute() };
   } catch (error) {

@@ -3,7 +3,8 @@
 // Strings, booleans, null, ordinary numbers and plain objects stand for themselves. Every other value is
 // an array: the name of its type, and then its contents. Stored runs have this format, so only add to it.
 
-import { isObject } from "../../status.ts";
+import { fieldsOf, isObject } from "../../status.ts";
+import { isUnrestorable } from "./unrestorable.ts";
 
 type Items = unknown[];
 
@@ -36,6 +37,20 @@ const numberArrays = [
 
 /** The global class of this name, such as Node's Buffer. */
 const globalClass = (name: string): { from(items: unknown): unknown } => Reflect.get(globalThis, name);
+
+/** A runtime may lack Temporal, or have it only as a package. */
+const temporalClass = (name: string): { from(contents: unknown): unknown; new (...contents: unknown[]): unknown } =>
+  Reflect.get(globalClass("Temporal"), name);
+
+const temporalAsText = ["Instant", "PlainDate", "PlainDateTime", "PlainMonthDay", "PlainTime", "PlainYearMonth"];
+const durationUnits = "years months weeks days hours minutes seconds milliseconds microseconds nanoseconds".split(" ");
+/** The arguments of the constructor. Text would balance a duration's units, and depend on a time zone's rules. */
+const temporalAsFields = { Duration: durationUnits, ZonedDateTime: ["epochNanoseconds", "timeZoneId", "calendarId"] };
+
+/** The type of a value that cannot be restored. Its content is the reason. */
+const lostType = "unrestorable";
+
+export const typedAsLost = (reason: string): unknown => [lostType, reason];
 
 const codecs = new Map<string, Codec>([
   [
@@ -127,13 +142,31 @@ const codecs = new Map<string, Codec>([
         ),
       ] as const,
   ),
+  ...temporalAsText.map((name): [string, Codec] => [
+    `Temporal.${name}`,
+    codec(
+      (value: object) => [value.toString()],
+      ([text]) => temporalClass(name).from(text),
+    ),
+  ]),
+  ...Object.entries(temporalAsFields).map(([name, fields]): [string, Codec] => [
+    `Temporal.${name}`,
+    codec(
+      (value: Record<string, unknown>) => fields.map((field) => value[field]),
+      (contents) => new (temporalClass(name))(...contents),
+    ),
+  ]),
 ]);
 
 /** Goes by the name of the class, because a test runner's sandbox has its own Object and Array. */
 function typeOf(value: unknown): string {
   if (typeof value !== "object") return typeof value;
+  if (isUnrestorable(value)) return "of an earlier step's result";
   const prototype: object | null = Object.getPrototypeOf(value);
-  return prototype === null ? "dictionary" : prototype.constructor?.name;
+  if (prototype === null) return "dictionary";
+  const name = prototype.constructor?.name;
+  // Other libraries have classes with Temporal's names.
+  return Reflect.get(prototype, Symbol.toStringTag) === `Temporal.${name}` ? `Temporal.${name}` : name;
 }
 
 function standsForItself(value: unknown): boolean {
@@ -141,12 +174,14 @@ function standsForItself(value: unknown): boolean {
   return value === null || typeof value === "string" || typeof value === "boolean";
 }
 
-const mapFields = (value: object, convert: (field: unknown) => unknown): object =>
-  Object.fromEntries(Object.entries(value).map(([name, field]) => [name, convert(field)]));
+const mapFields = (value: object, convert: (field: unknown, name: string) => unknown): object =>
+  Object.fromEntries(Object.entries(value).map(([name, field]) => [name, convert(field, name)]));
+
+const unknownType = (type: string): string => `the type ${type} is not supported`;
 
 function codecOf(type: string): Codec {
   const found = codecs.get(type);
-  if (!found) throw new TypeError(`the type ${type} cannot be restored`);
+  if (!found) throw new TypeError(unknownType(type));
   return found;
 }
 
@@ -157,16 +192,23 @@ export function isPlain(value: unknown): boolean {
   return typeOf(value) === "Object" && Object.values(value as object).every(isPlain);
 }
 
-/** Throws for a type that `fromTyped` could not restore, and as soon as the JSON would be longer than `maxLength`. */
-export function toTyped(root: unknown, maxLength: number): unknown {
+/**
+ * Calls `onLoss` for each value that `fromTyped` cannot restore.
+ * Throws as soon as the JSON would be longer than `maxLength`.
+ */
+export function toTyped(root: unknown, maxLength: number, onLoss: (reason: string) => void): unknown {
   let room = maxLength;
   function convert(value: unknown): unknown {
-    const isBinary = ArrayBuffer.isView(value) || value instanceof ArrayBuffer;
+    const isBinary = !isUnrestorable(value) && (ArrayBuffer.isView(value) || value instanceof ArrayBuffer);
     room -= isBinary ? value.byteLength : 1;
     if (room < 0) throw new RangeError("it is too large");
     if (standsForItself(value)) return value;
     const type = typeOf(value);
     if (type === "Object") return mapFields(value as object, convert);
+    if (!codecs.has(type)) {
+      onLoss(unknownType(type));
+      return typedAsLost(unknownType(type));
+    }
     return [
       type,
       ...codecOf(type)
@@ -177,8 +219,12 @@ export function toTyped(root: unknown, maxLength: number): unknown {
   return convert(root);
 }
 
-export function fromTyped(typed: unknown): unknown {
-  if (!Array.isArray(typed)) return isObject(typed) ? mapFields(typed, fromTyped) : typed;
+/** `json` is the same value as JSON. `forLoss` returns what stands for a value that cannot be restored. */
+export function fromTyped(typed: unknown, json: unknown, forLoss: (reason: string, json: unknown) => unknown): unknown {
+  if (isObject(typed)) return mapFields(typed, (field, name) => fromTyped(field, fieldsOf(json)[name], forLoss));
+  if (!Array.isArray(typed)) return typed;
   const [type, ...contents] = typed;
-  return codecOf(type).create(contents.map(fromTyped) as never);
+  if (type === lostType) return forLoss(String(contents[0]), json);
+  const items = type === "Array" && Array.isArray(json) ? json : [];
+  return codecOf(type).create(contents.map((item, index) => fromTyped(item, items[index], forLoss)) as never);
 }

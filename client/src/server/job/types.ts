@@ -26,6 +26,11 @@ export interface JobQueue {
    */
   readonly postpone?: ((millis: number) => Error | Promise<Error>) | undefined;
   /**
+   * Returns the error with which the queue fails the job without a retry, for work that may or may not have finished.
+   * Without it, the call returns.
+   */
+  readonly giveUp?: ((error: Error) => Error | Promise<Error>) | undefined;
+  /**
    * When the job was first enqueued. It is skipped if its conversation or its run was deleted since, even if the id is in
    * use again. Default: the time of the call.
    */
@@ -44,8 +49,11 @@ export interface Successors {
   readonly postponeLook?: ((millis: number) => Error | Promise<Error>) | undefined;
 }
 
-/** `skipped` means that another call has completed the job. A deleted job is `cancelled`. */
-export type JobOutcome = "completed" | "skipped" | "cancelled" | "waiting";
+/**
+ * `skipped` means that another call has completed the job. A deleted job is `cancelled`.
+ * `failed` is for work that may or may not have finished: see `Job.signal`.
+ */
+export type JobOutcome = "completed" | "skipped" | "cancelled" | "waiting" | "failed";
 
 /** For a step whose result the call cannot restore by itself, such as an instance of a class or a large value. */
 export interface ResultCodec<T> {
@@ -79,7 +87,7 @@ export interface StreamOptions<T> {
 /** Settings that you omit stay as the run was queued. */
 export interface JobOptions extends Omit<
   RunOptions,
-  "id" | "attempt" | "resume" | "replace" | "ifNewest" | "stopsByThrowing" | "bufferLength"
+  "id" | "attempt" | "resume" | "replace" | "ifNewest" | "bufferLength"
 > {
   /** Without it, an error fails the run. */
   readonly queue?: JobQueue | undefined;
@@ -89,7 +97,7 @@ export interface JobOptions extends Omit<
    * A `TimeoutError` as its reason is a failure instead.
    */
   readonly signal?: AbortSignal | undefined;
-  /** Called before the call settles, unless the work has failed or was postponed. */
+  /** Called before the call settles, unless the work has thrown or was postponed. */
   readonly onOutcome?: ((outcome: JobOutcome) => void) | undefined;
   /** Keeps the text of earlier attempts and appends to it, for work that continues from its own checkpoint. */
   readonly keepText?: boolean | undefined;
@@ -119,7 +127,8 @@ export interface Job {
   readonly retries: number;
   /**
    * Aborted when the work should stop: after a cancel or a deletion, at a shutdown, or if another worker has the run.
-   * Stop by throwing, because a return means that the work finished.
+   * Stop by throwing. If work has read it and returns after the abort, an SDK may have stopped quietly: the run then
+   * fails without a retry, unless the work has passed `commit`.
    */
   readonly signal: AbortSignal;
   part(name: string | number): { write(text: string | null | undefined): void };

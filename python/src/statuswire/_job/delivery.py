@@ -197,12 +197,12 @@ class Attempt:
             self._parent.check_unwound()
             self._parent.check_commit()
 
-    def returned(self, result: object) -> None:
+    def returned(self, result: Any) -> None:
         """Raises if the return does not mean that the work has finished."""
         check_finished(result)
         if self.refused_commit:
             raise self.refused_commit
-        if isinstance(result, Exception) and is_queues_own(retry_for(result, self._delivery.queue)):
+        if issubclass(type(result), Exception) and is_queues_own(retry_for(result, self._delivery.queue)):
             raise result  # as from Celery's retry(throw=False)
         encode = self._delivery.codec.encode
         self._encoded = encode(result) if encode else result

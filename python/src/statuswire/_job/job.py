@@ -119,7 +119,8 @@ class Job(BaseJob[None]):
         """Calls `work` as the step `<job id>.<name>`, and returns its result.
 
         A completed step is skipped, and returns the result that it had. If that could not be restored, the first
-        attempt logs a warning. If the step is cancelled or waits for an answer, the job stops too.
+        attempt logs a warning, and a later one raises when it uses the result. If the step is cancelled or waits for
+        an answer, the job stops too.
 
         Args:
             encode: Returns the JSON value to store in place of the result. It needs `decode`.

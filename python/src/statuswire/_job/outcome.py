@@ -12,6 +12,7 @@ from .._errors import log
 from .._exits import is_cancel, leaves_of
 from .._failures import Failure
 from .._json import Object, given
+from .._unrestorable import is_unrestorable
 from .queue import JobQueue, Retry
 
 JobOutcome = Literal["completed", "skipped", "cancelled", "waiting"]
@@ -52,7 +53,7 @@ def after_return(result: object, facts: Facts) -> Report:
         return Report("end", {"state": "cancelled"})
     if facts.is_set_aside:
         return Report("release", {})
-    if _is_paused_graph(result):
+    if not is_unrestorable(result) and _is_paused_graph(result):
         return Report("release", {"resume": True})
     return Report("end", {"state": "completed"})
 
@@ -105,6 +106,8 @@ def is_queues_own(retry: Retry) -> bool:
 
 def check_finished(result: object) -> None:
     """Raises if a function has only returned something that would do its work."""
+    if is_unrestorable(result):
+        return
     if inspect.isawaitable(result):
         if inspect.iscoroutine(result):
             result.close()

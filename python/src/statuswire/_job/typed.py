@@ -18,15 +18,16 @@ from datetime import date, datetime, time, timedelta, timezone, tzinfo
 from decimal import Decimal
 from enum import Enum
 from fractions import Fraction
-from itertools import chain
+from itertools import chain, repeat
 from pathlib import PosixPath, PurePosixPath, PureWindowsPath, WindowsPath
 from typing import Any, NamedTuple
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
-from .._json import set_fields_of
+from .._json import fields_of, set_fields_of
 from .classes import class_of, dataclass_of, model_of, named_tuple_of
 
+_LOST = "unrestorable"  # the type of a value that cannot be restored; its content is the reason
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _FACTORIES = {kind.__name__: kind for kind in (list, dict, set, int, float, str, bool, Decimal, Counter)}
 
@@ -160,39 +161,56 @@ def is_plain(value: Any) -> bool:
     return all(map(is_plain, value)) if type(value) is list else _stands_for_itself(value)
 
 
-def to_typed(root: object, max_length: int) -> object:
-    """Raises for a type that `from_typed` could not restore, and as soon as the JSON would exceed `max_length`."""
+def typed_as_lost(reason: str) -> object:
+    return [_LOST, reason]
+
+
+def to_typed(root: object, max_length: int, on_loss: Callable[[str], object]) -> object:
+    """Calls `on_loss` for each value that `from_typed` cannot restore. Raises once the JSON exceeds `max_length`."""
     room = max_length
 
     def convert(value: Any) -> object:
         nonlocal room
-        room -= len(value) if isinstance(value, str | bytes | bytearray) else 1
+        room -= len(value) if type(value) in (str, bytes, bytearray) else 1
         if room < 0:
             raise ValueError("it is too large")
         if _stands_for_itself(value):
             return value
         if _is_object(value):
             return {key: convert(item) for key, item in value.items()}
-        name = _name_of(class_of(value))
-        return [name, *map(convert, _codec_named(name, set()).contents_of(value))]
+        try:
+            name = _name_of(class_of(value))
+            contents = _codec_named(name, set()).contents_of(value)
+        except TypeError as error:
+            on_loss(str(error))
+            return typed_as_lost(str(error))
+        return [name, *map(convert, contents)]
 
     return convert(root)
 
 
-def from_typed(root: object, warn: Callable[[str], object] | None = None) -> Any:
-    """Calls `warn` once for each change of a class that has left a field without its value."""
+def from_typed(
+    root: object, root_json: object, for_loss: Callable[[str, object], object], warn: Callable[[str], object]
+) -> Any:
+    """Calls `warn` once for each change of a class that has left a field without its value.
+
+    `root_json` is the same value as JSON. `for_loss` gets the reason and the JSON of a value that was stored as lost,
+    and returns what stands for it.
+    """
     problems: set[str] = set()
 
-    def restore(typed: Any) -> Any:
+    def restore(typed: Any, json: object = None) -> Any:
         if isinstance(typed, dict):
-            return {key: restore(item) for key, item in typed.items()}
+            return {key: restore(item, fields_of(json).get(key)) for key, item in typed.items()}
         if not isinstance(typed, list):
             return typed
         name, *contents = typed
-        return _codec_named(name, problems).create(*map(restore, contents))
+        if name == _LOST:
+            return for_loss(contents[0], json)
+        items = json if name in ("list", "tuple") and isinstance(json, list) else []
+        return _codec_named(name, problems).create(*map(restore, contents, chain(items, repeat(None))))
 
-    value = restore(root)
-    if warn:
-        for problem in sorted(problems):
-            warn(problem)
+    value = restore(root, root_json)
+    for problem in sorted(problems):
+        warn(problem)
     return value

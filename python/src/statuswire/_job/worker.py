@@ -344,7 +344,7 @@ class JobWorker(Worker):
         except BadRequestError as error:
             if self._lost:
                 raise
-            await self._send_report(operation, after_rejection(self.run.id, fields, error))
+            await self._send_report(operation, after_rejection(self.run.id, fields, error, bool(self.parent)))
 
     async def shut_down(self) -> RunState:
         closed = ClosedError("the job's client was closed")
