@@ -3,15 +3,16 @@
 // another tab and on another device. Back ends that publish each chunk as a status work too.
 
 import type { ChatTransport, UIMessage } from "ai";
+import { Ending } from "./ai/ending.ts";
 import { withDecisions } from "./ai/parts.ts";
-import { LateStops, RejectedDecisions } from "./ai/previous.ts";
+import { RejectedDecisions } from "./ai/previous.ts";
 import { resume } from "./ai/resume.ts";
 import { isChatRun } from "./ai/run.ts";
 import { Sender } from "./ai/send.ts";
-import { Ending, stopTest, warnOnce } from "./ai/stop.ts";
-import { check } from "./checks.ts";
+import { bad, check } from "./checks.ts";
 import type { Client } from "./client.ts";
 import { runsOf } from "./runs.ts";
+import { fieldsOf } from "./status.ts";
 import { cancelRun } from "./turns/cancel.ts";
 
 /** What the SDK hands to a transport to send. */
@@ -30,43 +31,35 @@ export interface ChatTransportOptions<M extends UIMessage = UIMessage> {
   readonly longestRunMillis?: number;
   /** The chat fails when no run starts, or an answer without a run is silent, for so long. Default an hour. */
   readonly silenceMillis?: number;
-  /**
-   * Whether the SDK's `stop()` cancels the answer. Pass `false`, and call `cancel` for Stop: React's `useChat`
-   * also calls `stop()` on leaving. Leaving it out is deprecated. The transport then guesses from the call
-   * stack, which misses a Stop in Safari, in builds for older browsers and behind a wrapper.
-   */
-  readonly stopCancels?: boolean;
 }
 
 export interface StatuswireChatTransport<M extends UIMessage = UIMessage> extends ChatTransport<M> {
   /**
-   * Cancels the chat's answer, whoever asked for it, and also one that has not started yet. Call it
-   * beside the SDK's `stop()`. Rejects if this user may not cancel it.
+   * Cancels the chat's answer, whoever asked for it, and also one that has not started yet. A Stop button
+   * must call it: the SDK's `stop()` only ends the reading. Rejects if this user may not cancel it.
    */
   cancel(chatId: string): Promise<void>;
 }
 
 /** The conversation has the chat's id. */
 export function chatTransport<M extends UIMessage = UIMessage>(options: ChatTransportOptions<M>): StatuswireChatTransport<M> {
-  const { client, send, category = "engine", longestRunMillis = 3_600_000, silenceMillis = 3_600_000, stopCancels } = options;
+  const { client, send, category = "engine", longestRunMillis = 3_600_000, silenceMillis = 3_600_000 } = options;
   check("silenceMillis", silenceMillis, silenceMillis > 0, "a positive number");
-  check("stopCancels", stopCancels, typeof stopCancels === "boolean", "true or false");
+  if (fieldsOf(options).stopCancels) bad("stopCancels was removed: let your Stop button call transport.cancel(chatId)");
   const settings = { client, category, longestRunMillis, silenceMillis };
   const sender = new Sender(settings);
   const sends = new Map<string, Ending>(); // by chat, the newest call
-  const resumes = new Map<string, object>(); // the same
-  const lateStops = stopCancels === undefined ? new LateStops() : undefined;
   const rejected = new RejectedDecisions();
-  const warn = warnOnce();
-  const isStopIn = (method: string): (() => Promise<boolean>) => (stopCancels === undefined ? stopTest(method, warn) : async () => stopCancels);
   return {
     resumeStreamIsReplay: true,
 
     async sendMessages(request) {
-      const ending = new Ending(request.abortSignal, isStopIn("sendMessages"));
+      const ending = new Ending(request.abortSignal);
       sends.set(request.chatId, ending);
-      lateStops?.sent(request.chatId, ending, request.messages);
-      const start = (runId: string): Promise<unknown> => send({ ...request, messages: rejected.withdraw(request.messages).map(withDecisions), runId: (ending.runId = runId) });
+      const start = (runId: string, abortSignal = request.abortSignal): Promise<unknown> => {
+        ending.runId = runId;
+        return send({ ...request, messages: rejected.withdraw(request.messages).map(withDecisions), runId, abortSignal });
+      };
       return sender.send({ ...request, ending }, start).catch((error: unknown) => {
         rejected.add(request.messages.at(-1));
         throw error;
@@ -74,14 +67,7 @@ export function chatTransport<M extends UIMessage = UIMessage>(options: ChatTran
     },
 
     async reconnectToStream({ chatId, abortSignal }) {
-      const call = {};
-      resumes.set(chatId, call);
-      if (longestRunMillis <= 0) return null;
-      const isStop = isStopIn("reconnectToStream");
-      // The SDK also aborts a resume just before it begins another. That is not a stop.
-      const ending = new Ending(abortSignal, async () => (await isStop()) && resumes.get(chatId) === call);
-      lateStops?.resumed(chatId, ending);
-      return resume(settings, chatId, ending);
+      return longestRunMillis <= 0 ? null : resume(settings, chatId, abortSignal);
     },
 
     async cancel(chatId) {

@@ -119,7 +119,7 @@ var (
 )
 
 // chatTurnTests are the files of TestChatTurns.
-var chatTurnTests = []string{"client/turns.mjs", "client/controllers.mjs", "client/plain-chats.mjs", "client/saving.mjs"}
+var chatTurnTests = []string{"client/turns.mjs", "client/controllers.mjs", "client/plain-chats.mjs", "client/saving.mjs", "client/lasting.mjs"}
 
 // runWithSDKs runs Node.js tests once for each version of the AI SDK.
 func runWithSDKs(t *testing.T, versions []string, dir string, files ...string) {

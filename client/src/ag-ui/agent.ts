@@ -14,8 +14,11 @@ import {
   type RunAgentResult,
 } from "@ag-ui/client";
 import { EMPTY, type Observable, tap } from "rxjs";
-import { check, isSequence } from "../checks.ts";
+import { bad, check, isSequence } from "../checks.ts";
+import { retryMillis } from "../context.ts";
 import { maxPageSize } from "../runs/requests.ts";
+import { fieldsOf } from "../status.ts";
+import { patienceMillis } from "../turns/decision.ts";
 import { isTurnRefusal, refusalOf } from "../turns/turn.ts";
 import { answeredOf, pendingOf } from "./interrupts.ts";
 import { isReset } from "./playback.ts";
@@ -24,15 +27,7 @@ import { Thread, type ThreadOptions } from "./thread.ts";
 export interface StatuswireAgentOptions extends AgentConfig, ThreadOptions {
   /** The conversation. It may be created by the first `send`. */
   readonly threadId: string;
-  /**
-   * Whether `abortRun` cancels the turn. Default true.
-   * Set it to false for a front end that also calls it on leaving, and call `cancel` for Stop.
-   */
-  readonly abortCancels?: boolean | undefined;
 }
-
-/** How long a tab leaves it to the one that gave the last answer to resume the agent. */
-const patienceMillis = 3_000;
 
 const isSame = (a: unknown, b: unknown): boolean => a === b || JSON.stringify(a) === JSON.stringify(b);
 
@@ -53,10 +48,16 @@ export class StatuswireAgent extends AbstractAgent {
   private unplayable: string | undefined;
   /** The messages and the state as events left them. Any difference is the application's. */
   private played: { readonly messages?: readonly Message[]; readonly state?: unknown } | undefined;
-  private resuming: { readonly run: string; readonly timer: ReturnType<typeof setTimeout> } | undefined;
+  private resuming: ReturnType<typeof setTimeout> | undefined;
+  /** How often it has tried to resume with the answers of this approval run. */
+  private resumes: { readonly run: string; count: number } | undefined;
+  /** The last `runAgent` with answers, until a turn follows the one that asked. */
+  private decision: { readonly after: string | undefined; readonly parameters: RunAgentParameters } | undefined;
+  /** The last message that a call of the application has left, if turns of other tabs have been added since. */
+  private delivered: { readonly id: string | undefined } | undefined;
 
   constructor(options: StatuswireAgentOptions) {
-    const { client, send, threadId, turns, silenceMillis, abortCancels } = { ...options };
+    const { client, send, threadId, turns, silenceMillis } = { ...options };
     check("client", client ?? null, typeof client?.request === "function", "the result of createClient or connect");
     check("send", send ?? null, typeof send === "function", "a function that calls your back end");
     check("threadId", threadId ?? null, typeof threadId === "string", "the id of a conversation");
@@ -67,7 +68,7 @@ export class StatuswireAgent extends AbstractAgent {
       `an integer from 1 to ${maxPageSize}`,
     );
     check("silenceMillis", silenceMillis, Number(silenceMillis) > 0, "a positive number");
-    check("abortCancels", abortCancels, typeof abortCancels === "boolean", "true or false");
+    if (fieldsOf(options).abortCancels) bad("abortCancels was removed: let your Stop button call agent.cancel()");
     super(options);
     this.options = options;
   }
@@ -80,15 +81,18 @@ export class StatuswireAgent extends AbstractAgent {
     const request = {};
     try {
       if ((this.request ??= request) !== request) throw refusalOf("turn_in_progress");
+      if (parameters?.resume?.length) this.decision = { after: thread.shown.id, parameters };
       await this.prepare(thread);
       if (this.request !== request) return { result: undefined, newMessages: [] };
       return await this.alone(() => {
         this.starting = request;
+        this.delivered = undefined;
         return super.runAgent(parameters, subscriber).finally(() => (this.starting = undefined));
       });
     } catch (error) {
       if (thread.isClosed) return { result: undefined, newMessages: [] };
       if (isTurnRefusal(error)) thread.shown.hasUnsent = true;
+      if (isTurnRefusal(error)) this.decision = undefined;
       throw error;
     } finally {
       if (this.request === request) this.request = undefined;
@@ -104,6 +108,7 @@ export class StatuswireAgent extends AbstractAgent {
         thread.isClosed ? { result: undefined, newMessages: [] } : super.connectAgent(parameters, subscriber),
       );
     } finally {
+      this.delivered = undefined;
       this.follow();
     }
   }
@@ -122,19 +127,30 @@ export class StatuswireAgent extends AbstractAgent {
   /** Cancels the open turn, whoever asked for it, or withdraws its interrupts. Rejects if this user may not. */
   async cancel(): Promise<void> {
     this.request = undefined;
+    this.decision = undefined;
     await this.open().cancel();
   }
 
+  /** The same as `close`, because front ends also call it when the user leaves. A Stop button must call `cancel`. */
   override abortRun(): void {
-    if (this.options.abortCancels === false) this.close();
-    else this.cancel().catch((error: unknown) => console.error(error));
+    this.close();
   }
 
-  /** Stops following the conversation until the next `connectAgent` or `runAgent`. The answer continues. */
+  /**
+   * Stops following the conversation until the next `connectAgent` or `runAgent`. The answer continues, and
+   * the user's answers to interrupts are still sent.
+   */
   close(): void {
-    clearTimeout(this.resuming?.timer);
-    this.request = this.resuming = undefined;
-    this.thread?.close();
+    const parameters = this.pendingDecision;
+    clearTimeout(this.resuming);
+    this.request = this.resuming = this.decision = undefined;
+    this.thread?.close(parameters && this.prepareRunAgentInput(parameters));
+  }
+
+  private get pendingDecision(): RunAgentParameters | undefined {
+    const { decision, thread } = this;
+    const isCurrent = decision?.after === thread?.turns.view.turns.at(-1)?.id;
+    return isCurrent && thread?.turns.requests.conversation === this.threadId ? decision?.parameters : undefined;
   }
 
   /** The same as `close`, but waits for the last event. */
@@ -176,7 +192,7 @@ export class StatuswireAgent extends AbstractAgent {
 
   private open(): Thread {
     const known = this.thread?.turns.requests.conversation === this.threadId ? this.thread : undefined;
-    if (known !== undefined && known.turns.state !== "ended") return known;
+    if (known?.isClosed === false && known.turns.state !== "ended") return known;
     this.close();
     const thread = (this.thread = new Thread(this.options, this.threadId, known?.shown ?? {}));
     thread.turns.listen(() => this.follow());
@@ -206,6 +222,7 @@ export class StatuswireAgent extends AbstractAgent {
       id !== undefined && played?.messages?.some((message, index) => !isSame(message, messages[index])) === true;
     const hasOwnState = id !== undefined && played?.state !== undefined && !isSame(played.state, state);
     await thread.admit();
+    if (this.dropsUnseenTurns()) throw refusalOf("turn_outdated");
     const newest = (): string | undefined => thread.turns.view.turns.at(-1)?.id;
     const seen = newest();
     if (id !== undefined && id !== (seen ?? id)) throw refusalOf("turn_outdated");
@@ -215,6 +232,19 @@ export class StatuswireAgent extends AbstractAgent {
     if (isEdited && this.messages !== messages) this.setMessages(messages);
     const added = written.filter((message) => !this.messages.some((shown) => shown.id === message.id));
     if (added.length > 0) this.setMessages([...this.messages, ...added]);
+  }
+
+  /**
+   * A front end that keeps its own list, as assistant-ui does, gets messages only from its own calls. If that list
+   * goes on where those calls ended, it lacks the turns of other tabs, and is no edit.
+   */
+  private dropsUnseenTurns(): boolean {
+    const { delivered, messages } = this;
+    if (delivered === undefined || this.subscribers.some((one) => one.onMessagesChanged)) return false;
+    const played = this.played?.messages ?? [];
+    const first = played[played.findIndex(({ id }) => id === delivered.id) + 1];
+    const has = (wanted: string | undefined): boolean => messages.some(({ id }) => id === wanted);
+    return first !== undefined && !has(first.id) && (delivered.id === undefined || has(delivered.id));
   }
 
   /** Shows what other tabs have done. The base class reports a failure to the subscribers and logs it. */
@@ -235,12 +265,15 @@ export class StatuswireAgent extends AbstractAgent {
       return this.planResume(thread);
     }
     this.pendingInterrupts = [];
+    const hasNewTurn = thread.turns.view.turns.at(-1)?.id !== thread.shown.id;
+    if (hasNewTurn) this.delivered ??= { id: this.played?.messages?.at(-1)?.id };
     const fail = (): void => void (this.unplayable = version);
     void this.alone(async () => super.connectAgent().catch(fail)).then(() => this.follow());
   }
 
   private clear(): void {
     this.played = undefined;
+    this.delivered = undefined;
     this.pendingInterrupts = [];
     this.setMessages([]);
     this.setState({});
@@ -248,18 +281,22 @@ export class StatuswireAgent extends AbstractAgent {
 
   /**
    * An answer may come from a tab that has closed since, or from outside any page.
-   * So every tab that may decide would resume.
+   * So every tab that may decide resumes, until the turn has begun.
    */
   private planResume({ turns }: Thread): void {
     const { view } = turns;
     const run = view.approvals?.id;
-    if (run === undefined || this.resuming?.run === run || answeredOf(view) === undefined) return;
-    clearTimeout(this.resuming?.timer);
-    const timer = setTimeout(() => {
-      const resume = turns.view.approvals?.id === run ? answeredOf(turns.view) : undefined;
-      if (this.request || this.playing) this.resuming = undefined;
-      else if (resume) this.runAgent({ resume }).catch(() => {});
-    }, patienceMillis);
-    this.resuming = { run, timer };
+    if (run === undefined || this.resuming !== undefined || answeredOf(view) === undefined) return;
+    const resumes = this.resumes?.run === run ? this.resumes : { run, count: 0 };
+    this.resumes = resumes;
+    const resume = (): void => {
+      this.resuming = undefined;
+      const answers = turns.view.approvals?.id === run ? answeredOf(turns.view) : undefined;
+      if (answers === undefined || this.request || this.playing) return this.follow();
+      resumes.count++;
+      const { runId: _runId, ...parameters } = this.pendingDecision ?? {};
+      this.runAgent({ ...parameters, resume: answers }).catch(() => {});
+    };
+    this.resuming = setTimeout(resume, Math.max(patienceMillis, retryMillis(resumes.count, undefined)));
   }
 }

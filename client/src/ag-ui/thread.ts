@@ -6,9 +6,10 @@ import type { Client } from "../client.ts";
 import { throwIfAborted } from "../deferred.ts";
 import { hasEnded, type Run } from "../runs/run.ts";
 import { cancelOnceStarted, cancelRun } from "../turns/cancel.ts";
+import { awaitAnswers, carryOut } from "../turns/decision.ts";
 import { TurnFollower, type TurnsView } from "../turns/follower.ts";
 import { requestTurn } from "../turns/request.ts";
-import { approvalRunOf, inputOf, newRunId, previewPart, refusalOf } from "../turns/turn.ts";
+import { approvalRunOf, inputOf, mustReload, newRunId, previewPart, refusalOf, turnLabel } from "../turns/turn.ts";
 import { agUiFormat } from "./format.ts";
 import { answerInterrupts, isWithdrawn } from "./interrupts.ts";
 import { defaultTurns, play } from "./playback.ts";
@@ -45,6 +46,10 @@ export interface Shown {
   version?: string;
   /** They also have a message that was refused. */
   hasUnsent?: boolean | undefined;
+  /** They may lack turns that have expired. */
+  isStale?: boolean;
+  /** The id of a turn that was requested, and had not started when the thread was closed. */
+  requested?: string | undefined;
 }
 
 const quietEnd = (): Error => Object.assign(new Error("the request has ended"), { name: "AbortError" });
@@ -74,6 +79,7 @@ export class Thread {
     this.shown = shown;
     this.turns = new TurnFollower({ client: options.client, lingering: new Map() }, conversation, {
       format: agUiFormat,
+      seen: shown.id,
       ...(options.turns === undefined ? defaultTurns : { limit: options.turns }),
     });
     this.turns.start();
@@ -102,14 +108,33 @@ export class Thread {
     this.#deletions = deletions;
     delete this.shown.id;
     delete this.shown.version;
+    delete this.shown.isStale;
     return true;
   }
 
-  /** Ends the streams. That cancels nothing. */
-  close(): void {
+  /** Ends the streams. That cancels nothing, and a `decision` is still sent until its turn has begun. */
+  close(decision?: RunAgentInput): void {
+    if (this.isClosed) return;
     this.#closed.abort(quietEnd());
     this.#own?.left.abort(quietEnd());
-    this.turns.stop();
+    if (this.#own?.isSent) this.shown.requested = this.#own.runId;
+    this.shown.isStale = this.#isStale;
+    if (decision === undefined || this.shown.isStale) this.turns.stop();
+    else void this.#finish(decision);
+  }
+
+  async #finish(decision: RunAgentInput): Promise<void> {
+    const input = await answerInterrupts(this.turns, decision).catch(() => decision);
+    await awaitAnswers(this.turns);
+    await carryOut(this.turns, (turn) => this.#options.send({ input, ...turn }), this.#startMillis);
+  }
+
+  get #startMillis(): number {
+    return Math.min(this.#options.silenceMillis ?? 3_600_000, 2 ** 31 - 1);
+  }
+
+  get #isStale(): boolean {
+    return this.shown.isStale === true || this.turns.mayHaveMissed;
   }
 
   /** Resolves when the stored turns are there and a Stop has arrived. Rejects while a turn is open. */
@@ -141,7 +166,9 @@ export class Thread {
   /** Cancels the open turn, whoever asked for it; otherwise this agent's request, or the open interrupts. */
   async cancel(): Promise<void> {
     const own = this.#own;
-    if (own?.isSent) cancelOnceStarted(this.#options.client, this.turns.requests.conversation, own.runId);
+    const requested = own?.isSent ? own.runId : this.shown.requested;
+    this.shown.requested = undefined;
+    if (requested !== undefined) cancelOnceStarted(this.#options.client, this.turns.requests.conversation, requested);
     own?.left.abort(quietEnd());
     const cancelling = this.#cancelOpen();
     this.#cancelling = cancelling.catch(() => {});
@@ -157,12 +184,23 @@ export class Thread {
     this.#stopped.add(id);
   }
 
+  /** Each turn holds the whole thread, so a stored one makes up for those that were missed. */
+  async #recover(signal: AbortSignal): Promise<void> {
+    const { runs } = await this.turns.requests.list({ exclusive: turnLabel, limit: 1 }, signal);
+    const turn = this.turns.view.turns.at(-1);
+    if (turn === undefined || turn.id !== runs[0]?.id || inputOf(turn) === undefined) throw mustReload();
+    this.shown.isStale = false;
+    this.turns.mayHaveMissed = false;
+  }
+
   async #request(given: RunAgentInput): Promise<string> {
-    const { send, silenceMillis = 3_600_000 } = this.#options;
+    const { send } = this.#options;
     const own = (this.#own = { runId: newRunId(), left: new AbortController(), isSent: false as boolean });
     const { runId } = own;
     try {
+      await this.turns.confirm(own.left.signal);
       await this.admit();
+      if (this.#isStale) await this.#recover(own.left.signal);
       const { turns, newest } = this.turns.view;
       // The newest turn may have another format, and the one that is shown may have expired.
       if (turns.length > 0 && turns.at(-1)?.id !== this.shown.id) throw refusalOf("turn_outdated");
@@ -174,7 +212,7 @@ export class Thread {
         after,
         hasDecisions: Boolean(input.resume?.length),
         send: start,
-        startMillis: Math.min(silenceMillis, 2 ** 31 - 1),
+        startMillis: this.#startMillis,
         signal: own.left.signal,
         stopped: this.#stopped,
       });

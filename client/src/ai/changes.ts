@@ -3,7 +3,6 @@
 
 import type { UIMessage } from "ai";
 import { type ChatChanges, isChanges, isCutId, isEditId, namesMessage } from "../turns/changes.ts";
-import type { StoredRequest } from "./replay.ts";
 
 const isSame = (a: UIMessage | undefined, b: UIMessage | undefined): boolean =>
   a === b || (a?.id === b?.id && JSON.stringify(a) === JSON.stringify(b));
@@ -56,11 +55,11 @@ export function editedOf(
 }
 
 /** The messages that a turn's own follows. */
-export function withChanges(
-  messages: readonly UIMessage[],
+export function withChanges<M extends { readonly id: string; readonly role: string }>(
+  messages: readonly M[],
   runId: string,
-  { sent, changes, earlier }: StoredRequest,
-): UIMessage[] {
+  { sent, changes, earlier }: { sent: M | undefined; changes: unknown; earlier: readonly M[] },
+): M[] {
   if (!isChanges(changes)) {
     const cut = isCutId(runId) ? messages.findLastIndex(({ id }) => namesMessage(runId, id)) : -1;
     // An edit with a new id may do no more than one that keeps the id.

@@ -6,14 +6,31 @@ import { type Run, type Runs, runsOf } from "../runs.ts";
 import { hasCode } from "../runs/codes.ts";
 import { isNotFound } from "../runs/requests.ts";
 import { entryOf } from "../runs/run.ts";
-import { approvalIdsOf, approvalLabel, chatPart, continuationIdOf, newUnansweredId, refusalOf } from "../turns/turn.ts";
+import {
+  approvalIdsOf,
+  isCurrent,
+  turnLabel,
+  approvalLabel,
+  chatPart,
+  continuationIdOf,
+  newUnansweredId,
+  refusalOf,
+} from "../turns/turn.ts";
 import { decisionsOf } from "./approvals.ts";
 
-/**
- * Returns the id for the continuation of this message, which is the same in every page if there are
- * questions. Undefined if it has no decisions. Rejects if another decision came first, or this user may not decide.
- */
-export async function answerApprovals(client: Client, chatId: string, message: unknown): Promise<string | undefined> {
+export interface Continuation {
+  /** The same in every page if there are questions. */
+  readonly runId: string;
+  /** The id of the run that holds the answers, if they are stored. */
+  readonly approvals?: string;
+}
+
+/** Undefined if the message has no decisions. Rejects if another decision came first, or this user may not decide. */
+export async function answerApprovals(
+  client: Client,
+  chatId: string,
+  message: unknown,
+): Promise<Continuation | undefined> {
   const decisions = decisionsOf(message);
   if (decisions.length === 0) return undefined;
   const runs = runsOf(client, chatId);
@@ -21,9 +38,9 @@ export async function answerApprovals(client: Client, chatId: string, message: u
     runs,
     decisions.map(({ id }) => id),
   );
-  if (asked === undefined) return newUnansweredId();
+  if (asked === undefined) return { runId: newUnansweredId() };
   const isAdvisory = asked.metadata.advisory === true;
-  if (asked.state === "failed" && asked.canControl && !isAdvisory) return newUnansweredId();
+  if (asked.state === "failed" && asked.canControl && !isAdvisory) return { runId: newUnansweredId() };
   for (const { id, value } of decisions.filter((decision) => hasApproval(asked, decision.id))) {
     try {
       await runs.answer(asked.id, id, value, { attempt: asked.attempt });
@@ -42,7 +59,20 @@ export async function answerApprovals(client: Client, chatId: string, message: u
       }
     }
   }
-  return isAdvisory ? afterFailures(runs, continuationIdOf(asked.id)) : continuationIdOf(asked.id);
+  const runId = isAdvisory ? await afterFailures(runs, continuationIdOf(asked.id)) : continuationIdOf(asked.id);
+  return { runId, approvals: asked.id };
+}
+
+/** Whether the answers in this run still wait for their turn. While that cannot be read, they do. */
+export async function arePending(client: Client, chatId: string, approvals: string): Promise<boolean> {
+  const runs = runsOf(client, chatId);
+  try {
+    const asked = await runs.get(approvals, { parts: false });
+    const [newest] = (await runs.list({ exclusive: turnLabel, limit: 1 })).runs;
+    return !asked.cancelRequested && asked.state !== "failed" && isCurrent(asked, newest);
+  } catch (error) {
+    return error instanceof StatuswireError && error.retryable && client.state !== "closed";
+  }
 }
 
 /** A continuation that failed before its first chunk may be requested again. All pages count on to the same id. */

@@ -3,27 +3,6 @@
 import type { UIMessage } from "ai";
 import { decisionsOf } from "./approvals.ts";
 import { concluded } from "./parts.ts";
-import type { Ending } from "./stop.ts";
-
-/** Finds the Stops that could not be told from leaving: a chat that sends again has not been left. */
-export class LateStops {
-  /** The newest request of each chat. */
-  readonly #requests = new Map<string, { readonly ending: Ending; readonly prompt: UIMessage | undefined }>();
-
-  /** A page that comes back resumes, so an abort before this was leaving. */
-  resumed(chatId: string, ending: Ending): void {
-    this.#requests.set(chatId, { ending, prompt: undefined });
-  }
-
-  sent(chatId: string, ending: Ending, messages: readonly UIMessage[]): void {
-    const before = this.#requests.get(chatId);
-    // Only the same chat has the same message objects.
-    if (before?.ending.left.aborted && (before.prompt === undefined || messages.includes(before.prompt))) {
-      void before.ending.stop();
-    }
-    this.#requests.set(chatId, { ending, prompt: messages.findLast(({ role }) => role === "user") });
-  }
-}
 
 /**
  * The SDK keeps a decision in its message even if the request failed.

@@ -28,13 +28,15 @@ export interface StoredRequest {
   /** The messages before it that the user has changed. */
   readonly earlier: readonly UIMessage[];
   readonly changes: unknown;
+  /** The id of the message before `sent`; null if there was none, and undefined if the back end does not say. */
+  readonly follows?: unknown;
 }
 
 /** As much of a turn's request as the back end has stored. */
 export function requestOf(run: Run): StoredRequest {
-  const { messages, changes } = fieldsOf(inputOf(run));
+  const { messages, changes, follows } = fieldsOf(inputOf(run));
   const all = Array.isArray(messages) ? messages.map(messageOf) : [];
-  return { sent: all.at(-1), earlier: all.slice(0, -1).flatMap((message) => message ?? []), changes };
+  return { sent: all.at(-1), earlier: all.slice(0, -1).flatMap((message) => message ?? []), changes, follows };
 }
 
 export const sentMessageOf = (run: Run): UIMessage | undefined => requestOf(run).sent;

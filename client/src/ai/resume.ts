@@ -7,12 +7,10 @@ import { StatuswireError } from "../errors.ts";
 import type { Welcome } from "../join.ts";
 import { runsOf } from "../runs.ts";
 import type { Status } from "../status.ts";
-import { cancelRun } from "../turns/cancel.ts";
 import { isData, isLast, replayStart, withoutId } from "./message.ts";
 import { Output, type Settings, signalOf } from "./output.ts";
 import { followRun, isChatRun } from "./run.ts";
 import { chunkOf, StatusAnswer } from "./statuses.ts";
-import type { Ending } from "./stop.ts";
 
 /** The most statuses that the server selects with `last`. */
 const maxLast = 10_000;
@@ -23,10 +21,9 @@ const isNotTheirs = (error: unknown): boolean => error instanceof StatuswireErro
 export async function resume(
   settings: Settings,
   chatId: string,
-  ending: Ending,
+  stop: AbortSignal | undefined,
 ): Promise<ReadableStream<UIMessageChunk> | null> {
   const { client } = settings;
-  const stop = ending.left;
   let failure: unknown;
   try {
     const { runs } = await runsOf(client, chatId).list({ states: ["running", "waiting"], limit: 100 });
@@ -35,7 +32,6 @@ export async function resume(
     if (run !== undefined) {
       const output = new Output(stop);
       followRun(client, chatId, run.id, output, "replay");
-      ending.onStop(() => cancelRun(client, chatId, run.id));
       return output.stream;
     }
   } catch (error) {

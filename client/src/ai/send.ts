@@ -3,7 +3,7 @@
 import type { UIMessage, UIMessageChunk } from "ai";
 import type { Conversation } from "../client.ts";
 import { retryMillis } from "../context.ts";
-import { deferred, pause, throwIfAborted } from "../deferred.ts";
+import { deferred, pause, throwIfAborted, unlessAborted } from "../deferred.ts";
 import { AccessError, StatuswireError } from "../errors.ts";
 import type { Place } from "../recovery.ts";
 import { runsOf } from "../runs.ts";
@@ -11,14 +11,14 @@ import { isNotFound } from "../runs/requests.ts";
 import type { Status } from "../status.ts";
 import type { Subscription } from "../subscription.ts";
 import { cancelRun, lateStartMillis } from "../turns/cancel.ts";
-import { isRequested, newRunId } from "../turns/turn.ts";
-import { answerApprovals } from "./decide.ts";
+import { isRequested, isTurnRefusal, newRunId } from "../turns/turn.ts";
+import { answerApprovals, arePending } from "./decide.ts";
 import { isData, isLast, Parts } from "./message.ts";
 import { onAbort, Output, type Settings } from "./output.ts";
 import { keepResults } from "./results.ts";
 import { followRun, isChatRun } from "./run.ts";
 import { chunkOf, lingerMillis, StatusAnswer } from "./statuses.ts";
-import type { Ending } from "./stop.ts";
+import type { Ending } from "./ending.ts";
 
 interface Request {
   readonly chatId: string;
@@ -26,6 +26,9 @@ interface Request {
   readonly messageId?: string | undefined;
   readonly ending: Ending;
 }
+
+/** Calls the back end. Without a signal, it passes the SDK's. */
+type Start = (runId: string, signal?: AbortSignal) => Promise<unknown>;
 
 /** An unfinished answer without a run is waited for while it keeps arriving, but only so long. */
 const rivalQuietMillis = 1_000;
@@ -42,7 +45,7 @@ export class Sender {
     this.#settings = settings;
   }
 
-  async send(request: Request, start: (runId: string) => Promise<unknown>): Promise<ReadableStream<UIMessageChunk>> {
+  async send(request: Request, start: Start): Promise<ReadableStream<UIMessageChunk>> {
     const { chatId } = request;
     const exchange = new Exchange(this.#settings, request, this.#unanswered.has(chatId));
     this.#unanswered.delete(chatId);
@@ -68,6 +71,7 @@ class Exchange {
   #hasRival: boolean;
   #onRivalChunk = (): void => {};
   #hasRun = false;
+  #approvals: string | undefined; // the run that holds the request's decisions
   #hasSeenStart = false; // of #runId, before the request was sent
 
   constructor(settings: Settings, request: Request, hasRival: boolean) {
@@ -87,14 +91,14 @@ class Exchange {
     return this.#watch.signal;
   }
 
-  async begin(start: (runId: string) => Promise<unknown>): Promise<ReadableStream<UIMessageChunk>> {
+  async begin(start: Start): Promise<ReadableStream<UIMessageChunk>> {
     const { ending, messages } = this.#request;
     keepResults(this.#request.chatId, this.#continued);
     try {
       const exists = await this.#subscribe({ snapshot: true }).then(() => true, falseIfNotTheirs);
       if (exists && this.#hasRival) await this.#awaitRival();
       const isStarted = exists && (await this.#decide());
-      throwIfAborted(ending.left);
+      if (this.#approvals === undefined) throwIfAborted(ending.left);
       this.#answer = new StatusAnswer(this.#output, this.#settings.silenceMillis, new Parts(messages), this.#hasRival);
       this.#answer.isLive = () => this.#subscription?.state === "live";
       if (isStarted) {
@@ -102,7 +106,7 @@ class Exchange {
         return this.#output.stream;
       }
       const sentAt = Date.now();
-      await start(this.#runId).finally(() => {
+      await this.#start(start).finally(() => {
         // Also if it throws: an aborted request may have reached the back end.
         if (!exists) this.#subscribeSince(sentAt).catch((error: unknown) => this.#close(error));
       });
@@ -111,6 +115,30 @@ class Exchange {
       this.#output.end();
       throw error;
     }
+  }
+
+  /** A stored decision is sent until its turn begins or the user stops it, even if the user leaves the chat. */
+  async #start(start: Start): Promise<unknown> {
+    const approvals = this.#approvals;
+    if (approvals === undefined) return start(this.#runId);
+    const { client } = this.#settings;
+    const { chatId, ending } = this.#request;
+    ending.onStop(async () => (this.#hasRun ? undefined : cancelRun(client, chatId, approvals)));
+    const deliver = async (): Promise<unknown> => {
+      for (let attempt = 0; ; attempt++) {
+        throwIfAborted(ending.stopped);
+        try {
+          return await start(this.#runId, ending.stopped);
+        } catch (error) {
+          if (isTurnRefusal(error)) throw error;
+          await pause(retryMillis(attempt, undefined), ending.stopped);
+          const isPending = await arePending(client, chatId, approvals);
+          if (this.#hasRun) return undefined;
+          if (!isPending) throw error;
+        }
+      }
+    };
+    return unlessAborted(deliver(), ending.left);
   }
 
   get #continued(): UIMessage | undefined {
@@ -122,11 +150,12 @@ class Exchange {
   async #decide(): Promise<boolean> {
     const { client } = this.#settings;
     const { chatId } = this.#request;
-    const id = await answerApprovals(client, chatId, this.#continued);
-    if (id === undefined) return false;
-    this.#runId = id;
+    const continuation = await answerApprovals(client, chatId, this.#continued);
+    if (continuation === undefined) return false;
+    this.#runId = continuation.runId;
+    this.#approvals = continuation.approvals;
     const run = await runsOf(client, chatId)
-      .get(id, { parts: false })
+      .get(this.#runId, { parts: false })
       .catch((error: unknown) => (isNotFound(error) ? undefined : Promise.reject(error)));
     return run !== undefined || this.#hasSeenStart;
   }

@@ -20,18 +20,27 @@ import { entryOf, hasEnded } from "../runs/run.ts";
 import type { Host } from "../runs/tracker.ts";
 import { fieldsOf } from "../status.ts";
 import { cancelOnceStarted, cancelRun } from "../turns/cancel.ts";
+import { awaitAnswers, carryOut, hasPendingAnswer, patienceMillis } from "../turns/decision.ts";
 import { TurnFollower, type TurnsView } from "../turns/follower.ts";
 import { requestTurn } from "../turns/request.ts";
-import { approvalIdsOf, approvalRunOf, inputOf, isTurnRefusal, newRunId, refusalOf } from "../turns/turn.ts";
-import { answerOf, type ToolPart, toolPartsOf } from "./approvals.ts";
+import {
+  approvalIdsOf,
+  approvalRunOf,
+  inputOf,
+  isTurnRefusal,
+  mustReload,
+  newRunId,
+  refusalOf,
+} from "../turns/turn.ts";
+import { answerOf, decisionsOf, type ToolPart, toolPartsOf } from "./approvals.ts";
 import { type ChatChanges, newEditId } from "../turns/changes.ts";
 import { changesOf, editedOf } from "./changes.ts";
 import { chatFormat } from "./format.ts";
+import { History, type LoadMessages } from "./history.ts";
 import { onAbort } from "./output.ts";
 import { approvalIdOf, concluded, responded, withAnswers, withToolParts } from "./parts.ts";
 import { sendQueued, setStatus } from "./state.ts";
 import { quietEnd, streamTurn } from "./stream.ts";
-import { type Messages, Transcript } from "./transcript.ts";
 
 type SdkRequest<M extends UIMessage> = Parameters<ChatTransport<M>["sendMessages"]>[0];
 
@@ -50,7 +59,12 @@ export interface SharedChatOptions<M extends UIMessage = UIMessage> extends Omit
    * What it throws is the chat's error.
    */
   readonly send: (request: SharedChatRequest<M>) => Promise<unknown>;
-  /** How many stored turns to load, 1 to 100. Default 50. Earlier messages must come from `messages`. */
+  /**
+   * Loads the messages that the application has saved: when the chat opens without `messages`, and whenever the page
+   * may have missed turns that have expired. Without it, such a page refuses to send until it is reloaded.
+   */
+  readonly loadMessages?: LoadMessages<M>;
+  /** How many stored turns to load, 1 to 100. Default 50. Earlier messages must come from the application. */
   readonly turns?: number;
   /** The chat fails when a run does not start for so long after `send`. Default an hour. */
   readonly silenceMillis?: number;
@@ -64,9 +78,6 @@ export interface SharedChatView<M extends UIMessage = UIMessage> {
   readonly unsent: M | undefined;
 }
 
-/** How long a tab leaves it to the one that gave the last answer to ask for the continuation. */
-const patienceMillis = 3_000;
-const maxContinuations = 5;
 const frameMillis = 16;
 
 export class Session<M extends UIMessage> {
@@ -76,9 +87,11 @@ export class Session<M extends UIMessage> {
   readonly #onChange: (view: SharedChatView<M>) => void;
   readonly #turns: TurnFollower;
   readonly #closed = new AbortController();
-  #transcript: Transcript<M>;
-  #losses = 0; // those that the transcript has applied
-  #lost: Transcript<M> | undefined;
+  readonly #history: History<M>;
+  /** Of the last transcript: its messages' ids, and how often the saved messages had been loaded. */
+  #shown = { ids: new Set<string>(), loads: 0 };
+  #unfinished: string | undefined; // the turn that was open when the chat's messages were last written
+  #deciding: Promise<unknown> = Promise.resolve();
   #view: SharedChatView<M> = { isLoading: true, unsent: undefined };
   #after: string | null | undefined; // the newest turn in the chat's messages; undefined before the first
   #written: readonly M[] = []; // the messages as this or the SDK left them; any difference is the application's
@@ -107,27 +120,64 @@ export class Session<M extends UIMessage> {
     chat: AbstractChat<M>,
     options: () => SharedChatOptions<M>,
     onChange: (view: SharedChatView<M>) => void,
+    previous: Session<M> | undefined,
   ) {
-    const { id, turns = 50, messages = [] } = options();
+    const { id, turns = 50, messages } = options();
     this.#host = host;
     this.#chat = chat;
     this.#options = options;
     this.#onChange = onChange;
-    this.#transcript = new Transcript(messages);
-    this.#turns = new TurnFollower(host, id, { format: chatFormat, limit: turns });
+    const seen = previous && previous.#turns.view.turns[0]?.id;
+    this.#turns = new TurnFollower(host, id, { format: chatFormat, limit: turns, seen });
+    this.#history = new History(this.#turns, {
+      saved: messages ?? [],
+      loader: () => options().loadMessages,
+      onLoaded: () => this.#changed(),
+      onError: (error) => setStatus(chat, chat.status, error),
+      signal: this.#closed.signal,
+    });
     onAbort(
       this.#closed.signal,
       this.#turns.listen(() => this.#changed()),
     );
     this.#turns.start();
+    const wasShown = previous !== undefined && previous.#after !== undefined;
+    if (wasShown) this.#turns.mayHaveMissed = previous.#turns.mayHaveMissed;
+    if (wasShown || messages === undefined) this.#history.load();
   }
 
-  /** Leaves the chat. That cancels nothing. */
+  /** Leaves the chat. That cancels nothing, and a decision that the user has made here is still carried out. */
   close(): void {
+    if (this.#closed.signal.aborted) return;
     this.#closed.abort(quietEnd());
-    this.#turns.stop();
     clearTimeout(this.#timer);
     clearTimeout(this.#continuing);
+    void this.#deciding.then(() => this.#finishDecision());
+  }
+
+  async #finishDecision(): Promise<void> {
+    const turns = this.#turns;
+    const { hasDecided, options } = this.#local;
+    if (hasDecided) await awaitAnswers(turns);
+    const { view } = turns;
+    if (!hasDecided || !this.#isPending(view) || turns.mayHaveMissed) return turns.stop();
+    const { messages } = await this.#history.of(view);
+    const last = messages.pop();
+    const decided = last && this.#withLocal(last, view);
+    if (decided === undefined || !this.#isDecided(decided)) return turns.stop();
+    const request = {
+      ...options,
+      trigger: "submit-message" as const,
+      chatId: this.#chat.id,
+      messageId: decided.id,
+      messages: [...messages, decided],
+      abortSignal: undefined,
+    };
+    await carryOut(turns, (turn) => this.#options().send({ ...request, ...turn }), this.#startMillis);
+  }
+
+  get #startMillis(): number {
+    return Math.min(this.#options().silenceMillis ?? 3_600_000, 2 ** 31 - 1);
   }
 
   /** `isOneStep`: the page has changed the messages and sent this request in one step. */
@@ -137,22 +187,23 @@ export class Session<M extends UIMessage> {
     const last = request.messages.at(-1);
     const isSecond = this.#requests++ > 0 && this.#own !== undefined && !this.#stopped.has(this.#own.runId);
     const changes = this.#after === undefined ? undefined : changesOf(this.#written, request.messages);
-    const edited = last?.role === "user" ? editedOf(this.#written, changes, { isOneStep, own: this.#sent }) : undefined;
+    const edited = last?.role === "user" ? this.#editedBy(last, changes, isOneStep) : undefined;
     const own = {
       runId: edited ? newEditId(edited.id) : newRunId(),
       isSent: false,
       message: last?.role === "user" && request.trigger === "submit-message" ? last : undefined,
     };
-    const wasDecided =
-      this.#isDecided(request.messages.at(-2)) &&
-      this.#local.continuations < maxContinuations &&
-      this.#turns.view.approvals?.canControl === true;
-    this.#forgetError();
+    const asked = this.#turns.view.approvals?.id;
+    const hasDecisions = this.#isDecided(last);
+    const lastError = hasDecisions && this.#local.continuations > 1 ? this.#error : undefined;
+    if (hasDecisions) this.#error = lastError;
+    else this.#forgetError();
     try {
-      if (isSecond || (wasDecided && last?.role === "user")) throw refusalOf("turn_in_progress");
+      if (isSecond) throw refusalOf("turn_in_progress");
       this.#own = own;
       const messages = await this.#prepare(request.messages, left.signal);
-      const { send, silenceMillis = 3_600_000 } = this.#options();
+      if (decisionsOf(last).length === 0 && this.#isPending(this.#turns.view)) throw refusalOf("turn_in_progress");
+      const { send } = this.#options();
       const { runId } = own;
       const after = this.#after ?? null;
       const start = async (): Promise<unknown> => (
@@ -162,24 +213,43 @@ export class Session<M extends UIMessage> {
       await requestTurn(this.#turns, {
         runId,
         after,
-        hasDecisions: this.#isDecided(last),
+        hasDecisions,
         send: start,
-        startMillis: Math.min(silenceMillis, 2 ** 31 - 1),
+        startMillis: this.#startMillis,
         signal: left.signal,
         stopped: this.#stopped,
       });
+      if (hasDecisions) this.#error = undefined;
       if (own.message) this.#sent.add(own.message.id);
       this.#moveTo(runId);
+      this.#unfinished = undefined;
       this.#attempt = attemptKeyOf(this.#turns.view);
       return streamTurn(this.#turns, runId, last?.role === "assistant" ? "continuation" : "new message", left.signal);
     } catch (error) {
-      // Another tab has asked for the same continuation, unless it is refused to the last.
-      const isContinuedElsewhere =
-        isTurnRefusal(error) && last?.role === "assistant" && this.#local.continuations < maxContinuations;
+      const isContinuedElsewhere = isTurnRefusal(error) && last?.role === "assistant" && this.#hasMovedOn(asked);
       if (left.signal.aborted || isContinuedElsewhere) throw quietEnd();
-      this.#tell({ unsent: own.message });
+      if (hasDecisions) this.#askAgain();
+      if (lastError !== undefined) throw quietEnd(); // the application has been told, and the chat shows it
+      if (!hasDecisions) this.#tell({ unsent: own.message });
       throw error;
     }
+  }
+
+  /** The message that the request's last one replaces, under the same id or a new one. */
+  #editedBy(last: M, changes: ChatChanges | undefined, isOneStep: boolean): UIMessage | undefined {
+    return this.#shown.ids.has(last.id) ? last : editedOf(this.#written, changes, { isOneStep, own: this.#sent });
+  }
+
+  /** Whether another turn has begun, or the approvals of this run are being asked again. */
+  #hasMovedOn(asked: string | undefined): boolean {
+    const { newest, approvals } = this.#turns.view;
+    return (newest?.id ?? null) !== this.#after || approvals?.id !== asked;
+  }
+
+  /** A decision that is not stored would be lost with this page. So after a failure, its question is shown again. */
+  #askAgain(): void {
+    const { outputs } = this.#local;
+    for (const [call, fields] of outputs) if (fieldsOf(fields).state === "approval-responded") outputs.delete(call);
   }
 
   /** Makes it the chat's error. */
@@ -204,6 +274,9 @@ export class Session<M extends UIMessage> {
     const { turns, approvals } = this.#turns.view;
     const own = this.#requests > 0 ? this.#own : undefined;
     this.#wasDisplaced = false;
+    // The server takes no cancel for a run that has ended.
+    if (approvals !== undefined && hasEnded(approvals.state) && approvals.canControl) this.#stopped.add(approvals.id);
+    this.#cancelContinuation();
     if (own !== undefined) this.#stopped.add(own.runId);
     if (own?.isSent && this.#turns.get(own.runId) === undefined) cancelOnceStarted(client, conversation, own.runId);
     const open = [...turns, ...(approvals ? [approvals] : [])].filter(
@@ -222,12 +295,13 @@ export class Session<M extends UIMessage> {
   }
 
   /** Stores the decision as an answer, which every tab then shows. */
-  async decide(
-    id: string,
-    approved: boolean,
-    reason: string | undefined,
-    options: ChatRequestOptions | undefined,
-  ): Promise<void> {
+  decide(id: string, approved: boolean, reason?: string, options?: ChatRequestOptions): Promise<void> {
+    const decided = this.#decide(id, approved, reason, options);
+    this.#deciding = Promise.allSettled([this.#deciding, decided]);
+    return decided;
+  }
+
+  async #decide(id: string, approved: boolean, reason?: string, options?: ChatRequestOptions): Promise<void> {
     const isAsked = ({ turns, approvals, state }: TurnsView): boolean => {
       const last = turns.at(-1);
       const asked = last && approvalRunOf(last);
@@ -288,15 +362,19 @@ export class Session<M extends UIMessage> {
   /** The messages to send. A message that was written before the chat had loaded follows what is stored. */
   async #prepare(given: M[], signal: AbortSignal): Promise<M[]> {
     let messages = given;
-    if (this.#after === undefined) {
-      const view = await this.#turns.until(({ isLoading }) => !isLoading, signal);
-      const stored = (await this.#messagesOf(view)).messages;
+    if (this.#after !== undefined) await this.#confirm(signal);
+    else {
+      const stored = await this.#history.settled(signal);
+      if (this.#turns.mayHaveMissed) throw mustReload();
+      this.#noteShown(stored);
+      const { view } = this.#turns;
       const last = given.at(-1);
       const index = stored.findIndex(({ id }) => id === last?.id);
       const earlier = index < 0 ? stored : stored.slice(0, index);
       messages = last === undefined ? stored : [...earlier, last];
       this.#chat.messages = messages;
       this.#moveTo(view.newest?.id ?? null);
+      this.#attempt = attemptKeyOf(view);
       this.#tell({ isLoading: false });
     }
     await this.#cancelling;
@@ -304,18 +382,26 @@ export class Session<M extends UIMessage> {
     return messages.map((message, index) => (index < messages.length - 1 ? concluded(message) : message));
   }
 
-  /** A loss also drops the messages that the application has passed in. They return if the same turns do. */
-  #messagesOf(view: TurnsView): Promise<Messages<M>> {
-    if (this.#losses !== this.#turns.losses) {
-      this.#losses = this.#turns.losses;
-      this.#lost ??= this.#transcript;
-      this.#transcript = new Transcript<M>([]);
-    }
-    if (this.#lost?.hasAnyOf(view.turns)) {
-      this.#transcript = this.#lost;
-      this.#lost = undefined;
-    }
-    return this.#transcript.of(view);
+  /** Rejects if the user has not seen the chat as it is. The back end notices that only while the turns are stored. */
+  async #confirm(signal: AbortSignal): Promise<void> {
+    const { ids, loads } = this.#shown;
+    await this.#turns.confirm(signal);
+    const { view } = this.#turns;
+    const turn = view.turns.at(-1);
+    const hasGrown = this.#unfinished !== undefined && !this.#stopped.has(this.#unfinished);
+    const wasRetried = turn?.id === this.#after && this.#attempt !== undefined && this.#attempt !== attemptKeyOf(view);
+    if (hasGrown || wasRetried) throw refusalOf(turn && !hasEnded(turn.state) ? "turn_in_progress" : "turn_outdated");
+    if (!this.#turns.mayHaveMissed && !this.#history.isLoading && loads === this.#history.loads) return;
+    const stored = await this.#history.settled(signal);
+    if (this.#turns.mayHaveMissed) throw mustReload();
+    const written = new Set([...ids, ...this.#written.map(({ id }) => id)]);
+    if (stored.some(({ id }) => !written.has(id))) throw refusalOf("turn_outdated");
+    this.#noteShown(stored);
+    this.#moveTo(this.#turns.view.newest?.id ?? null);
+  }
+
+  #noteShown(messages: readonly M[]): void {
+    this.#shown = { ids: new Set(messages.map(({ id }) => id)), loads: this.#history.loads };
   }
 
   #moveTo(after: string | null): void {
@@ -350,8 +436,12 @@ export class Session<M extends UIMessage> {
     const { view } = this.#turns;
     const own = this.#own;
     if (this.#requests > 0 || view.isLoading) return;
-    const { messages, error: turnError } = await this.#messagesOf(view);
+    if (this.#turns.mayHaveMissed) this.#history.load();
+    if (this.#history.isLoading) return;
+    const { messages, error: turnError, needsEarlier } = await this.#history.of(view);
     if (this.#requests > 0 || own !== this.#own || this.#closed.signal.aborted) return;
+    if (needsEarlier && this.#turns.loadEarlier()) return;
+    this.#noteShown(messages);
     const turn = view.turns.at(-1);
     // A request whose reply was lost has arrived after all, or its job was retried.
     if (own !== undefined && turn?.id === own.runId && this.#attempt !== attemptKeyOf(view)) this.#forgetError();
@@ -367,6 +457,7 @@ export class Session<M extends UIMessage> {
     this.#attempt = attemptKeyOf(view);
     this.#moveTo(view.newest?.id ?? null);
     const isOpen = turn !== undefined && !hasEnded(turn.state) && !turn.cancelRequested && !this.#stopped.has(turn.id);
+    this.#unfinished = isOpen ? turn.id : undefined;
     const last = messages.at(-1);
     if (last?.role === "assistant" && !isOpen) messages[messages.length - 1] = this.#withLocal(last, view);
     const shown = this.#chat.messages;
@@ -416,6 +507,11 @@ export class Session<M extends UIMessage> {
     });
   }
 
+  /** Only a Stop withdraws a stored answer. Any other request would drop it. */
+  #isPending(view: TurnsView): boolean {
+    return hasPendingAnswer(view) && !this.#stopped.has(view.approvals?.id ?? "");
+  }
+
   /** Whether a message has decisions, and waits for nothing else. */
   #isDecided(message: M | undefined): boolean {
     const parts = toolPartsOf(message);
@@ -426,11 +522,11 @@ export class Session<M extends UIMessage> {
 
   /**
    * An answer may come from a tab that has closed since, or from outside any page.
-   * So every tab that may decide would ask.
+   * So every tab that may decide asks, until the turn has begun.
    */
   #planContinuation({ approvals }: TurnsView): boolean {
     const local = this.#local;
-    if (local.continuations >= maxContinuations || !(local.hasDecided || approvals?.canControl)) return false;
+    if (!(local.hasDecided || approvals?.canControl)) return false;
     const firstMillis = local.hasDecided ? 0 : patienceMillis;
     const millis = local.continuations > 0 ? retryMillis(local.continuations, undefined) : firstMillis;
     this.#continuing ??= setTimeout(() => {

@@ -22,9 +22,10 @@ export function share<M extends UIMessage, C extends AbstractChat<M>>(
   Chat: ChatClass<M, C>,
   options: () => SharedChatOptions<M>,
 ): Share<M, C> {
-  const { send, turns, silenceMillis, ...init } = options();
+  const { send, loadMessages, turns, silenceMillis, ...init } = options();
   check("id", init.id ?? null, typeof init.id === "string", "the id of a conversation");
   check("send", send ?? null, typeof send === "function", "a function that calls your back end");
+  check("loadMessages", loadMessages, typeof loadMessages === "function", "a function that returns the saved messages");
   check(
     "turns",
     turns,
@@ -33,6 +34,7 @@ export function share<M extends UIMessage, C extends AbstractChat<M>>(
   );
   check("silenceMillis", silenceMillis, Number(silenceMillis) > 0, "a positive number");
   let session: Session<M> | undefined;
+  let previous: Session<M> | undefined; // React closes a chat that it hides, and opens it again
   let failure: Error | undefined; // why there can be none
   let expectsEdit = false;
   const senders: (Session<M> | undefined)[] = []; // of the requests that have not finished
@@ -84,7 +86,7 @@ export function share<M extends UIMessage, C extends AbstractChat<M>>(
     },
     open(host, onChange) {
       try {
-        session = new Session(host, chat, options, onChange);
+        session = new Session(host, chat, options, onChange, previous);
       } catch (error) {
         // An invalid id often comes from the page's address. As with the hooks, it is shown and not thrown.
         setStatus(chat, "error", (failure = error as Error));
@@ -92,6 +94,7 @@ export function share<M extends UIMessage, C extends AbstractChat<M>>(
         return () => {};
       }
       const opened = session;
+      previous = opened;
       return () => {
         opened.close();
         if (session === opened) session = undefined;

@@ -2,6 +2,7 @@
 
 import type { UIMessage } from "ai";
 import { hasEnded, type Run } from "../runs/run.ts";
+import { isChanges, isEditId, namesMessage } from "../turns/changes.ts";
 import type { TurnsView } from "../turns/follower.ts";
 import { errorOf, inputPart } from "../turns/turn.ts";
 import { Answer } from "./answer.ts";
@@ -13,6 +14,8 @@ export interface Messages<M> {
   readonly messages: M[];
   /** Why the last turn has no whole answer. */
   readonly error: Error | undefined;
+  /** A turn follows a message that is not here, so it may have edited one that is not here either. */
+  readonly needsEarlier: boolean;
 }
 
 interface Entry {
@@ -50,12 +53,19 @@ export class Transcript<M extends UIMessage> {
     let messages: UIMessage[] = [...this.#history];
     const indexOf = ({ id, role }: UIMessage): number =>
       messages.findLastIndex((message) => message.id === id && message.role === role);
+    let needsEarlier = false;
     for (const run of turns) {
       const {
         request,
         answer: { message },
       } = await this.#update(run);
       const sent = request?.sent;
+      if (request && sent && indexOf(sent) < 0 && !messages.some(({ id }) => namesMessage(run.id, id))) {
+        const isEdit = isEditId(run.id) && sent.role === "user" && !isChanges(request.changes);
+        const previous = messages.findLastIndex(({ id }) => id === request.follows);
+        needsEarlier ||= run !== turns[0] && previous < 0 && (isEdit || request.follows !== undefined);
+        if (isEdit) messages = previous < 0 ? this.#savedOf(messages) : messages.slice(0, previous + 1);
+      }
       // An edit, a regeneration and a continuation each send a message that is there already.
       if (request && sent) {
         messages = [
@@ -83,7 +93,14 @@ export class Transcript<M extends UIMessage> {
         mayContinue && index === messages.length - 1 ? message : concluded(message),
       ) as M[],
       error: last && (errorOf(last) ?? this.#entries.get(last.id)?.answer.error),
+      needsEarlier,
     };
+  }
+
+  /** What an edit leaves if its message is older than every turn here: the turns all came after that message. */
+  #savedOf(messages: readonly UIMessage[]): UIMessage[] {
+    const saved = new Set(this.#history.map(({ id }) => id));
+    return messages.filter(({ id }) => saved.has(id));
   }
 
   async #update(run: Run): Promise<Entry> {

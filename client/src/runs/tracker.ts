@@ -50,6 +50,11 @@ export abstract class Tracker implements Standing {
   /** Drops the value, by the rule of stores/loss.ts. */
   protected abstract forget(): void;
 
+  /** Statuses have expired before they could be delivered. */
+  protected onTruncated(): void {
+    this.onGap();
+  }
+
   /** The conversation was deleted, with its runs. */
   protected onDeleted(): void {
     this.forget();
@@ -177,7 +182,7 @@ export abstract class Tracker implements Standing {
       categories,
       {
         onStatus: (status) => this.onStatus(status),
-        onTruncated: () => this.onGap(),
+        onTruncated: () => this.onTruncated(),
         onDeleted: () => this.onDeleted(),
         onRunDeleted: () => {},
         onLost,

@@ -154,10 +154,11 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
   }
   const changed =
     messages?.slice(0, -1).filter((message) => isShown(message) && changes?.changed.includes(message.id)) ?? [];
+  const follows = messages?.slice(0, -1).findLast(isShown)?.id ?? null;
   const input =
     messages &&
     (isShown(last)
-      ? { messages: [...changed, last], changes: changesToStore(String(runId), changes) }
+      ? { messages: [...changed, last], changes: changesToStore(String(runId), changes), follows }
       : { messages: [] });
   const claims = { decisions: decisionsOf(last), hasStrayApproval: hasStrayApproval(messages ?? []) };
   const asTurn = (): Promise<Turn> =>

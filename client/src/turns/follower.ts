@@ -2,11 +2,11 @@
 // follows a conversation arrives at the same view, whatever it missed on the way.
 
 import type { Client } from "../client.ts";
-import { deferred, throwIfAborted, unlessAborted } from "../deferred.ts";
-import { ClosedError } from "../errors.ts";
+import { deferred, pause, throwIfAborted, unlessAborted } from "../deferred.ts";
+import { ClosedError, UnavailableError } from "../errors.ts";
 import { RunFollower } from "../runs/follower.ts";
 import { isRunId } from "../runs/ids.ts";
-import { isNotFound, maxPageSize, RunRequests } from "../runs/requests.ts";
+import { isNotFound, type ListOptions, maxPageSize, type RunPage, RunRequests } from "../runs/requests.ts";
 import { hasEnded, isDeletion, revOf, type Run, type RunSummary } from "../runs/run.ts";
 import { type Host, Tracker } from "../runs/tracker.ts";
 import type { Status } from "../status.ts";
@@ -20,6 +20,8 @@ export interface TurnsOptions {
   readonly limit: number;
   /** For turns that each hold the whole thread: fewer are loaded if their text would be longer than this. */
   readonly maxLength?: number | undefined;
+  /** A turn that the page had when it last followed the conversation. If it has expired, later ones may have too. */
+  readonly seen?: string | undefined;
 }
 
 export interface TurnsView extends Standing {
@@ -34,6 +36,10 @@ export interface TurnsView extends Standing {
 }
 
 const concurrentGets = 8;
+/** How many turns `loadEarlier` goes back. */
+const maxTurns = 1_000;
+/** How long a request waits for a connection that is being restored. */
+const confirmMillis = 15_000;
 /** The hint of a deletion, in place of a rev. */
 const deleted = Infinity;
 const cachedConversations = 20;
@@ -59,7 +65,11 @@ export class TurnFollower extends Tracker {
   readonly #runs = new Map<string, Run>();
   readonly #followers = new Map<string, RunFollower>(); // of the open runs
   readonly #hints = new Map<string, number>(); // the rev of the last event, by run
+  readonly #announced = new Set<string>(); // turns whose start was reported, until they are loaded
   readonly #others = new Set<string>(); // runs that are no part of the chat
+  #limit: number;
+  #hasEarlier = false; // more turns are stored than were loaded
+  #gap: { readonly after: string | undefined } | undefined; // events are missing since this turn was the newest
   #needsList = false;
   #working: AbortSignal | undefined; // of the session that has a loop running
   #hasLoaded = false;
@@ -68,6 +78,8 @@ export class TurnFollower extends Tracker {
   losses = 0;
   /** How many single turns were dropped because they were deleted. */
   deletedTurns = 0;
+  /** A turn may have expired before this page got it. The page's messages are then no basis for a request. */
+  mayHaveMissed = false;
 
   constructor(host: Host, conversation: string, options: TurnsOptions) {
     const requests = new RunRequests(host.client, conversation);
@@ -76,6 +88,8 @@ export class TurnFollower extends Tracker {
     this.requests = requests;
     this.#options = options;
     this.#listeners = listeners;
+    this.#limit = options.limit;
+    if (options.seen !== undefined) this.#gap = { after: options.seen };
   }
 
   get view(): TurnsView {
@@ -131,6 +145,7 @@ export class TurnFollower extends Tracker {
   /** Lists the runs again now, also if access was refused before. Resolves when that is done or has failed. */
   async refresh(signal?: AbortSignal): Promise<void> {
     if (this.state === "ended" || this.reason?.kind === "not_theirs") {
+      if (this.view.newest !== undefined) this.#noteGap();
       this.stop();
       this.session = new AbortController();
       this.obstacle = undefined;
@@ -141,6 +156,39 @@ export class TurnFollower extends Tracker {
         this.#working === undefined || this.obstacle !== undefined || state === "ended" || state === "offline",
       signal,
     );
+  }
+
+  /**
+   * Resolves when the view has everything that happened before the call. A page that has just woken cannot know
+   * otherwise, and a back end cannot tell that it has missed turns which have expired since.
+   */
+  async confirm(signal: AbortSignal): Promise<void> {
+    const done = new AbortController();
+    const hasCaughtUp = ({ state, reason }: TurnsView): boolean =>
+      state === "ended" ||
+      reason?.kind === "not_theirs" ||
+      (this.#working === undefined && (state === "live" || state === "waiting"));
+    const current = this.refresh(done.signal).then(() => this.until(hasCaughtUp, done.signal));
+    const overdue = pause(confirmMillis, done.signal).then(() => {
+      throw new UnavailableError("timeout", "The chat cannot be reached. Check your connection, then send again.");
+    });
+    await unlessAborted(Promise.race([current, overdue]), signal).finally(() => done.abort());
+  }
+
+  /** Forgets the turns and loads those that are stored, as a new page would. */
+  async reload(signal: AbortSignal): Promise<void> {
+    this.#needsClearing = true;
+    await this.refresh(signal);
+    await this.until(({ state }) => this.#working === undefined || state === "ended", signal);
+  }
+
+  /** Begins to load twice as many turns. False if there are no more. */
+  loadEarlier(): boolean {
+    if (this.#working !== undefined) return this.#hasEarlier;
+    if (!this.#hasEarlier || this.#limit >= maxTurns || this.state === "ended") return false;
+    this.#limit = Math.min(2 * Math.max(this.#limit, this.view.turns.length), maxTurns);
+    this.onGap();
+    return true;
   }
 
   override stop(): void {
@@ -158,6 +206,15 @@ export class TurnFollower extends Tracker {
     void this.#work();
   }
 
+  protected override onTruncated(): void {
+    this.#noteGap();
+    this.onGap();
+  }
+
+  #noteGap(): void {
+    this.#gap ??= { after: this.view.newest?.id };
+  }
+
   protected forget(): void {
     this.#clear();
     this.#needsClearing = true; // a request that is under way could bring the turns back
@@ -166,14 +223,18 @@ export class TurnFollower extends Tracker {
 
   #clear(): void {
     this.#needsClearing = false;
+    this.#gap = undefined;
+    this.mayHaveMissed = false;
     this.#stopFollowers();
-    for (const runs of [this.#runs, this.#cache, this.#hints, this.#others]) runs.clear();
+    for (const runs of [this.#runs, this.#cache, this.#hints, this.#announced, this.#others]) runs.clear();
   }
 
   protected onStatus(status: Status): void {
     const rev = revOf(status);
     if (isDeletion(status)) this.#others.delete(status.run as string);
     if (status.snapshot || rev === undefined || !isRunId(status.run) || this.#others.has(status.run)) return;
+    const { run_event: event, exclusive } = status.metadata;
+    if (event === "started" && exclusive === turnLabel) this.#announced.add(status.run);
     // After a deletion, a new run with the same id counts its rev from 1.
     const isDeleted = isDeletion(status) || this.#hints.get(status.run) === deleted;
     this.#hints.set(status.run, isDeleted ? deleted : rev);
@@ -215,16 +276,20 @@ export class TurnFollower extends Tracker {
   async #list(signal: AbortSignal): Promise<void> {
     this.#needsList = false;
     if (this.#needsClearing) this.#clear();
-    const { limit } = this.#options;
-    const list = (exclusive: string | undefined, count: number) =>
-      this.persist(() => this.requests.list({ exclusive, limit: count }, signal), signal);
-    const page = await list(undefined, maxPageSize);
+    const gap = this.#gap;
+    const limit = this.#limit;
+    const page = await this.#page({}, signal);
     // Other runs, such as background jobs, may have pushed the chat off that page.
-    const further = page.next === undefined ? [] : await Promise.all([list(turnLabel, limit), list(approvalLabel, 1)]);
-    const listed = new Map([page, ...further].flatMap(({ runs }) => runs).map((run) => [run.id, run]));
+    const further = page.next === undefined ? [] : await this.#listChat(limit + 1, signal);
+    const listed = new Map([...page.runs, ...further].map((run) => [run.id, run]));
     const all = inOrder(listed.values());
+    const shown = all.filter((run) => this.#isShown(run));
+    // Turns expire in order, so none is missing after one that is still stored.
+    const seen = shown.findIndex(({ id }) => id === gap?.after);
+    const fillsGap = seen >= 0 && this.#options.maxLength === undefined;
     const wanted = new Set([
-      ...(await this.#affordable(all.filter((run) => this.#isShown(run)).slice(-limit), signal)),
+      ...(await this.#affordable(shown.slice(-limit), signal)),
+      ...(fillsGap ? shown.slice(seen) : []),
       ...[turnLabel, approvalLabel].flatMap((label) => all.filter(({ exclusive }) => exclusive === label).slice(-1)),
       ...all.filter(({ id }) => this.#runs.has(id)),
     ]);
@@ -239,8 +304,30 @@ export class TurnFollower extends Tracker {
       if (oldest && !listed.has(run.id) && run.startedAt > oldest.startedAt) this.#runs.delete(run.id);
     }
     for (const run of loaded) this.#put(run);
+    if (gap !== undefined && gap === this.#gap) {
+      this.#gap = undefined;
+      this.mayHaveMissed ||= gap.after === undefined || !listed.has(gap.after);
+    }
+    this.#hasEarlier = shown.length > limit;
     this.isLoading = false;
     this.changed();
+  }
+
+  #page(options: ListOptions, signal: AbortSignal): Promise<RunPage> {
+    return this.persist(() => this.requests.list({ limit: maxPageSize, ...options }, signal), signal);
+  }
+
+  /** The newest approval run, and so many of the newest turns. */
+  async #listChat(count: number, signal: AbortSignal): Promise<RunSummary[]> {
+    const { runs: approvals } = await this.#page({ exclusive: approvalLabel, limit: 1 }, signal);
+    const turns: RunSummary[] = [];
+    let cursor: string | undefined;
+    do {
+      const page = await this.#page({ exclusive: turnLabel, cursor }, signal);
+      turns.push(...page.runs);
+      cursor = page.next;
+    } while (cursor !== undefined && turns.length < count);
+    return [...approvals, ...turns];
   }
 
   /**
@@ -260,11 +347,15 @@ export class TurnFollower extends Tracker {
   /** An event is only a hint: anybody's status may look like one. */
   async #check(id: string, rev: number, signal: AbortSignal): Promise<void> {
     this.#hints.delete(id);
+    const isTurn = this.#announced.delete(id);
     if ((this.#runs.get(id)?.rev ?? 0) >= rev) return;
     const summary = await this.#get(id, false, signal);
     const known = this.#runs.get(id);
     if (rev === deleted && known && (!summary || oldestFirst(known, summary) !== 0)) this.#drop(id);
-    if (summary === undefined) return;
+    if (summary === undefined) {
+      this.mayHaveMissed ||= isTurn && rev !== deleted && this.#hints.get(id) !== deleted;
+      return;
+    }
     if (this.#isWanted(summary)) this.#put(await this.#load(summary, signal));
     else this.#others.add(id);
     this.changed();
@@ -278,7 +369,15 @@ export class TurnFollower extends Tracker {
       (run) => run?.rev === summary.rev && oldestFirst(run, summary) === 0,
     );
     // When storage is short, an ended run loses its text first.
-    return kept ?? (await this.#get(summary.id, true, signal)) ?? withoutText(summary);
+    const run = kept ?? (await this.#get(summary.id, true, signal));
+    const isNews = known === undefined && summary.exclusive === turnLabel && this.#isAfterKnown(summary);
+    this.mayHaveMissed ||= run === undefined && isNews;
+    return run ?? withoutText(summary);
+  }
+
+  #isAfterKnown(summary: RunSummary): boolean {
+    const { newest } = this.view;
+    return newest !== undefined && oldestFirst(newest, summary) < 0;
   }
 
   async #get(id: string, withParts: boolean, signal: AbortSignal): Promise<Run | undefined> {
@@ -316,8 +415,11 @@ export class TurnFollower extends Tracker {
     if (state === "ended" || isNotFound(reason)) {
       follower.stop();
       this.#followers.delete(id);
-      if (isNotFound(reason)) this.#drop(id);
-      else if (reason !== undefined || run === undefined || !hasEnded(run.state)) {
+      if (isNotFound(reason)) {
+        // It was deleted, or it has ended and expired while the page slept.
+        this.mayHaveMissed ||= this.#runs.get(id)?.exclusive === turnLabel && this.#hints.get(id) !== deleted;
+        this.#drop(id);
+      } else if (reason !== undefined || run === undefined || !hasEnded(run.state)) {
         return this.end(reason ?? new ClosedError("the client was closed"));
       }
       void this.#work();

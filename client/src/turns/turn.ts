@@ -77,6 +77,12 @@ export type TurnRefusal = keyof typeof refusals;
 /** Its message is meant for users. */
 export const refusalOf = (code: TurnRefusal): RequestError => new RequestError("refused", refusals[code], { code });
 
+/** For a page that may have missed turns, and cannot load the saved messages again. */
+export const mustReload = (): RequestError =>
+  new RequestError("refused", "This chat may have newer messages. Reload the page, then send again.", {
+    code: "turn_outdated",
+  });
+
 const isRefusalCode = (code: unknown): code is TurnRefusal => typeof code === "string" && Object.hasOwn(refusals, code);
 
 /** Whether a turn was refused because another one came first. */

@@ -16,7 +16,17 @@ from pydantic import BaseModel, Field
 from store import Json, load_case, save_case
 from ui_messages import answer
 
-from statuswire import AsyncClient, AsyncRun, AsyncTurn, ConflictError, RunDoneError, RunStoppedError, sign_token
+from statuswire import (
+    AsyncClient,
+    AsyncRun,
+    AsyncTurn,
+    ConflictError,
+    RunDoneError,
+    RunStoppedError,
+    sign_token,
+    with_answer,
+    with_request,
+)
 
 TIMEOUT = "10s"  # after which pages learn that this process has died
 
@@ -65,18 +75,20 @@ async def send(id: CaseId, request: ChatRequest, user: User, tasks: BackgroundTa
         save_case(id, load_case(id) or [])
     with suppress(RunDoneError):  # the request is a repeat
         turn = await sw.chat(id, request, timeout=TIMEOUT)
-        tasks.add_task(stream_answer, turn, request.model_dump(exclude_none=True)["messages"])
+        tasks.add_task(stream_answer, turn, request)
 
 
-async def stream_answer(turn: AsyncTurn, messages: list[Json]) -> None:
+async def stream_answer(turn: AsyncTurn, request: ChatRequest) -> None:
+    id = turn.conversation
     with suppress(RunStoppedError):
         async with turn:
-            save_case(turn.conversation, messages)
+            messages = with_request(load_case(id) or [], request)
+            save_case(id, messages)
             try:
                 async for chunk in answer(messages):
                     await turn.write(chunk)
             finally:
-                save_case(turn.conversation, messages)
+                save_case(id, with_answer(load_case(id) or [], messages))
 
 
 @app.post("/api/cases/{id}/export", status_code=202)

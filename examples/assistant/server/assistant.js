@@ -22,13 +22,12 @@ const tools = {
 
 /**
  * @param {import("ai").UIMessage[]} messages @param {AbortSignal} abortSignal
- * @param {(error: unknown) => string} onError @param {(messages: import("ai").UIMessage[]) => void} save
+ * @param {(error: unknown) => string} onError @param {(messages: import("ai").UIMessage[]) => void} saveAnswer
  */
-export async function answer(messages, abortSignal, onError, save) {
-  save(messages);
+export async function answer(messages, abortSignal, onError, saveAnswer) {
   const instructions = "You help a shop's support team with orders. Be brief.";
   return streamText({ model, instructions, tools, messages: await convertToModelMessages(messages), stopWhen: isStepCount(5), abortSignal })
-    .toUIMessageStream({ originalMessages: messages, generateMessageId: generateId, onError, onFinish: (result) => save(result.messages) });
+    .toUIMessageStream({ originalMessages: messages, generateMessageId: generateId, onError, onFinish: (result) => saveAnswer(result.messages) });
 }
 
 /** @param {AbortSignal} signal @param {(text: string, step: number, total: number) => Promise<unknown>} report */

@@ -6,7 +6,7 @@ import express from "express";
 import { answer, exportOrders } from "./assistant.js";
 import { logIn, logOut, team, userOf } from "./login.js";
 import { createConversation, servers, startAnswer, startJob, tokenFor } from "./statuswire.js";
-import { loadCase, saveCase } from "./store.js";
+import { loadCase, updateCase } from "./store.js";
 
 const app = express();
 app.use(express.static(fileURLToPath(new URL("../dist", import.meta.url))));
@@ -35,9 +35,9 @@ app.post("/api/cases/:id/messages", async (request, response) => {
   if (loadCase(id) === undefined) {
     const title = messages[0].parts.find((part) => part.type === "text")?.text.slice(0, 60) || "New case";
     await createConversation(id, { owner: user, members: team.filter((name) => name !== user), title });
-    saveCase(id, loadCase(id) ?? []);
+    updateCase(id, (saved) => saved);
   }
-  const refusal = await startAnswer({ chatId: id, runId, after, messages }, ({ signal }, { onError }) => answer(messages, signal, onError, (all) => saveCase(id, all)));
+  const refusal = await startAnswer({ chatId: id, runId, after, messages }, answer);
   return refusal ? response.status(409).send(refusal) : response.status(202).end();
 });
 

@@ -1,5 +1,6 @@
 // Everything that the back end does with Statuswire.
-import { createPublisher, isTurnRefusal, signToken, streamChat } from "@statuswire/client/server";
+import { createPublisher, isTurnRefusal, signToken, streamChat, withAnswer, withRequest } from "@statuswire/client/server";
+import { updateCase } from "./store.js";
 
 const { STATUSWIRE_URL: url = "", STATUSWIRE_TOKEN: token = "", STATUSWIRE_SECRET: secret = "" } = process.env;
 const publisher = createPublisher({ url, token });
@@ -13,10 +14,12 @@ export const createConversation = (id, settings) => publisher.putConversation(id
 
 /**
  * Starts the next turn. Returns why not, if another one came first.
- * @param {import("@statuswire/client/server").StreamChatOptions} request @param {Parameters<typeof streamChat>[2]} produce
+ * @param {{ chatId: string, runId: string, after: string | null, messages: import("ai").UIMessage[] }} request @param {typeof import("./assistant.js").answer} answer
  */
-export const startAnswer = ({ chatId, runId, after, messages }, produce) =>
-  streamChat(publisher, { chatId, runId, after, messages, timeout }, produce).then(() => undefined, (error) => (isTurnRefusal(error) ? error.message : Promise.reject(error)));
+export const startAnswer = (request, answer) =>
+  streamChat(publisher, { ...request, timeout }, ({ signal }, { onError }) =>
+    answer(updateCase(request.chatId, (saved) => withRequest(saved, request)), signal, onError, (all) => updateCase(request.chatId, (saved) => withAnswer(saved, all))),
+  ).then(() => undefined, (error) => (isTurnRefusal(error) ? error.message : Promise.reject(error)));
 
 /** @param {string} id @param {string} title @param {(signal: AbortSignal, report: (text: string, step: number, total: number) => Promise<unknown>) => Promise<string>} work */
 export async function startJob(id, title, work) {

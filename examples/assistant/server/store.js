@@ -14,10 +14,15 @@ const fileOf = (id) => `${data}/cases/${id}.json`;
 /** @param {string} id @returns {import("ai").UIMessage[] | undefined} */
 export const loadCase = (id) => (existsSync(fileOf(id)) ? JSON.parse(readFileSync(fileOf(id), "utf8")) : undefined);
 
-/** @param {string} id @param {import("ai").UIMessage[]} messages */
-export function saveCase(id, messages) {
+/**
+ * Reads and writes in one step, as a transaction would. Returns the new messages.
+ * @param {string} id @param {(saved: import("ai").UIMessage[]) => import("ai").UIMessage[]} change
+ */
+export function updateCase(id, change) {
+  const messages = change(loadCase(id) ?? []);
   writeFileSync(`${fileOf(id)}.new`, JSON.stringify(messages));
   renameSync(`${fileOf(id)}.new`, fileOf(id));
+  return messages;
 }
 
 /** @param {{ toolCallId: string, order: string, amount: number }} refund */

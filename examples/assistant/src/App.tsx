@@ -1,5 +1,4 @@
-import { useEffect, useState, useSyncExternalStore } from "react";
-import { load, type Message } from "./api.ts";
+import { useSyncExternalStore } from "react";
 import { Chat } from "./Chat.tsx";
 import { Job } from "./Job.tsx";
 import { Sidebar } from "./Sidebar.tsx";
@@ -24,12 +23,6 @@ export function App({ user }: { user: string }) {
 
 /** A case has no title until its first message has created it. */
 function Case({ id, user, title }: { id: string; user: string; title: string | undefined }) {
-  const [history, setHistory] = useState<Message[]>();
-  useEffect(() => {
-    const leaving = new AbortController();
-    load<Message[]>(`cases/${id}`, leaving.signal).then(setHistory, () => {});
-    return () => leaving.abort();
-  }, [id]);
   return (
     <main data-case={id}>
       <header>
@@ -37,7 +30,7 @@ function Case({ id, user, title }: { id: string; user: string; title: string | u
         <h2>{title ?? "New case"}</h2>
         {title !== undefined && <Job id={id} />}
       </header>
-      {history && <Chat id={id} user={user} history={history} />}
+      <Chat id={id} user={user} />
     </main>
   );
 }

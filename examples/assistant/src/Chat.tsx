@@ -9,8 +9,8 @@ type Decide = (decision: { id: string; approved: boolean }) => unknown;
 const suggestions = ["Where is order 1042?", "Refund order 1042", "Audit order 1042"];
 const textOf = ({ parts }: Message) => parts.map((part) => (part.type === "text" ? part.text : "")).join("");
 
-export function Chat({ id, user, history }: { id: string; user: string; history: Message[] }) {
-  const { messages, status, error, isLoading, unsent, sendMessage, stop, clearError, addToolApprovalResponse } = useCaseChat(id, history);
+export function Chat({ id, user }: { id: string; user: string }) {
+  const { messages, status, error, isLoading, unsent, sendMessage, stop, clearError, addToolApprovalResponse } = useCaseChat(id);
   const [draft, setDraft] = useState<string>();
   const text = draft ?? (unsent ? textOf(unsent) : "");
   const isBusy = status === "submitted" || status === "streaming";
@@ -45,7 +45,7 @@ export function Chat({ id, user, history }: { id: string; user: string; history:
   );
 }
 
-const outcomes: Record<string, string> = { "approval-responded": "Decided", "output-available": "Refunded", "output-denied": "Not refunded", "output-error": "Interrupted" };
+const outcomes: Record<string, string> = { "approval-responded": "Pending", "output-available": "Refunded", "output-denied": "Not refunded", "output-error": "Interrupted" };
 
 function MessagePart({ part, decide }: { part: Part; decide: Decide }) {
   if (part.type === "text") return <p>{part.text}</p>;

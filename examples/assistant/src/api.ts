@@ -17,14 +17,18 @@ export async function api(method: string, path: string, body?: object): Promise<
   return response;
 }
 
-/** Tries until the back end replies or the signal is aborted. */
-export async function load<T>(path: string, signal?: AbortSignal): Promise<T> {
+export const loadCase = async ({ chatId }: { chatId: string }) => (await (await api("GET", `cases/${chatId}`)).json()) as Message[];
+
+export const sendToCase = ({ chatId, runId, after, messages }: { chatId: string; runId: string; after: string | null; messages: Message[] }) =>
+  api("POST", `cases/${chatId}/messages`, { runId, after, messages });
+
+/** Tries until the back end replies. */
+export async function load<T>(path: string): Promise<T> {
   for (;;) {
     try {
       return (await (await api("GET", path)).json()) as T;
     } catch {
       await new Promise((resolve) => setTimeout(resolve, 1_000));
-      signal?.throwIfAborted();
     }
   }
 }

@@ -3,7 +3,7 @@ import { StatuswireProvider, useConnection, useConversations } from "@statuswire
 import { useSharedChat } from "@statuswire/client/react/ai";
 import { useRun, useRuns } from "@statuswire/client/react/runs";
 import type { ReactNode } from "react";
-import { api, type Message } from "./api.ts";
+import { loadCase, type Message, sendToCase } from "./api.ts";
 
 async function token() {
   const response = await fetch("/api/token");
@@ -19,8 +19,7 @@ export const useIsOnline = () => useConnection().state === "connected";
 /** The first of a conversation's open runs is a waiting one, if there is any. */
 export const useCases = () => useConversations().conversations.map(({ id, title, preview, runs }) => ({ id, title, preview, state: runs[0]?.state }));
 
-export const useCaseChat = (id: string, history: Message[]) =>
-  useSharedChat<Message>({ id, messages: history, send: ({ runId, after, messages }) => api("POST", `cases/${id}/messages`, { runId, after, messages }) });
+export const useCaseChat = (id: string) => useSharedChat<Message>({ id, loadMessages: loadCase, send: sendToCase });
 
 export function useJob(id: string) {
   const { run, cancel } = useRun(id, useRuns(id, { exclusive: "job", states: ["running"] }).runs[0]?.id);

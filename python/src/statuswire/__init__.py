@@ -1,6 +1,7 @@
 """Report the progress of agents and jobs to browsers, through a Statuswire server."""
 
 from ._async_client import AsyncClient
+from ._chat.history import with_answer, with_request
 from ._chat.turn import AsyncTurn, Turn
 from ._client import Client
 from ._errors import (
@@ -80,4 +81,6 @@ __all__ = [
     "WebhookEvent",
     "sign_token",
     "verify_webhook",
+    "with_answer",
+    "with_request",
 ]

@@ -10,6 +10,7 @@ import { after, before, describe, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { WebSocket } from "ws";
 import { MAY_HANG, until } from "../until.mjs";
+import { Device } from "./device.mjs";
 import { newProject, root } from "./peers.mjs";
 import { Server } from "./statuswire.mjs";
 
@@ -81,14 +82,14 @@ class Room {
     return this.calls[number - 1];
   }
 
-  async client(user) {
-    const client = await connect({ servers: server.ws, WebSocket, token: server.tokensOf(user), reconnect: { firstMillis: 50, lastMillis: 200 } });
+  async client(user, socket = WebSocket) {
+    const client = await connect({ servers: server.ws, WebSocket: socket, token: server.tokensOf(user), reconnect: { firstMillis: 50, lastMillis: 200 } });
     this.t.after(() => client.close());
     return client;
   }
 
-  async tab(user = "alice", options = {}) {
-    const client = await this.client(user);
+  async tab(user = "alice", { socket, ...options } = {}) {
+    const client = await this.client(user, socket);
     const agent = Object.assign(new StatuswireAgent({ client, threadId: this.id, send: this.send, ...options }), { client, events: [] });
     agent.subscribe({ onEvent: ({ event }) => void agent.events.push(event) });
     this.t.after(() => agent.close());
@@ -167,10 +168,71 @@ test("messages are the same live, late and after kill -9", MAY_HANG, async (t) =
   assert.deepEqual(warnings, []);
 });
 
+describe("nothing is lost", { concurrency: 4 }, () => {
+  test("to a tab that has slept until the turns have expired", MAY_HANG, async (t) => {
+    const brief = await Server.start(t, 'runs { max_age: "1s" }');
+    await brief.putConversation("c", "alice");
+    const own = createPublisher({ url: brief.http, token: await readFile(join(brief.data, "keys", "service.token"), "utf8") });
+    let saved = [];
+    const send = (request) => streamAgUi(own, request, () => ((saved = request.input.messages), ReadableStream.from([finished])));
+    const device = new Device();
+    const open = async (socket) => {
+      const client = await connect({ servers: brief.ws, token: brief.tokensOf("alice"), WebSocket: socket });
+      t.after(() => client.close());
+      const agent = new StatuswireAgent({ client, threadId: "c", send, initialMessages: saved });
+      t.after(() => agent.close());
+      await agent.connectAgent();
+      return agent;
+    };
+    const laptop = await open(device.WebSocket);
+    await say(laptop, "one");
+    device.sleep();
+    const phone = await open(WebSocket);
+    await say(phone, "two");
+    await eventually(async () => (await own.listRuns("c")).runs.length === 0);
+    const refused = assert.rejects(say(laptop, "last"), { code: "turn_outdated", message: /Reload/ });
+    device.wake();
+    await refused;
+    await say(phone, "three");
+    await eventually(() => shown(laptop) === "one|two|three" && !laptop.isRunning);
+    await say(laptop, "last");
+    assert.equal(shown({ messages: saved }), "one|two|three|last");
+  });
+
+  test("to a front end that keeps its own list", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const [stale, other] = [await room.connected(), await room.connected("bob")];
+    await room.turn(stale, "one", text("a", "1"), finished);
+    const list = structuredClone(stale.messages);
+    await room.agree([other], "one|1");
+    await room.turn(other, "two", text("b", "2"), finished);
+    await room.agree([stale, other], "one|1|two|2");
+    stale.messages = list;
+    await assert.rejects(say(stale, "last"), { code: "turn_outdated" });
+    assert.equal(room.calls.length, 2);
+  });
+
+  for (const leaves of [false, true]) {
+    test(`when the back end is down at an answer${leaves ? ", and the user leaves" : ""}`, MAY_HANG, async (t) => {
+      const room = await Room.create(t);
+      let failures = leaves ? 2 : 3;
+      const send = async (request) => (request.input.resume && failures-- > 0 ? assert.fail("down") : room.send(request));
+      const tab = await room.connected("alice", { send });
+      await room.turn(tab, "refund", asking);
+      await assert.rejects(tab.runAgent(resume({ approved: true })), /down/);
+      if (leaves) tab.abortRun();
+      const resumed = await room.call(2);
+      resumed.emit(finished);
+      await eventually(async () => (await room.states()).every((state) => state === "completed"));
+      assert.deepEqual(resumed.request.input.resume, resume({ approved: true }).resume);
+    });
+  }
+});
+
 describe("turns", { concurrency: 4 }, () => {
   test("only Stop cancels, from any tab, and closes what was open", MAY_HANG, async (t) => {
     const room = await Room.create(t);
-    const [own, other, leaving] = await Promise.all([room.tab(), room.connected("bob"), room.connected("bob", { abortCancels: false })]);
+    const [own, other, leaving] = await Promise.all([room.tab(), room.connected("bob"), room.connected("bob")]);
     const done = say(own, "go");
     const first = await room.call(1);
     first.emit({ type: "STEP_STARTED", stepName: "s" }, start("a"), content("a", "half"), call("c1"));
@@ -181,7 +243,7 @@ describe("turns", { concurrency: 4 }, () => {
     first.emit(content("a", " more"));
     await sees(other, "go|half more|[call]");
     assert.equal((await publisher.getRun(room.id, first.run.id)).cancelRequested, false);
-    other.abortRun();
+    await other.cancel();
     await eventually(() => first.isClosed);
     await room.agree([other], "go|half more|[call]|[result]");
     assert.deepEqual(other.events.at(-1).outcome, { type: "cancelled" });
@@ -196,7 +258,7 @@ describe("turns", { concurrency: 4 }, () => {
     const first = say(own, "go");
     (await room.call(1)).emit(start("a"), content("a", "half"));
     await sees(own, "go|half");
-    own.abortRun();
+    void own.cancel();
     await Promise.all([first, room.turn(own, "next", text("b", "ok"), finished)]);
     await room.agree([own], "go|half|next|ok");
     const stopping = own.subscribe({ onRunInitialized: () => own.cancel() });
@@ -400,7 +462,7 @@ describe("turns", { concurrency: 4 }, () => {
 
   test("an edit and a change of state last, also when a stopped turn is played again first", MAY_HANG, async (t) => {
     const room = await Room.create(t);
-    const tab = await room.connected("alice", { abortCancels: false });
+    const tab = await room.connected("alice");
     const done = say(tab, "Pay 500");
     (await room.call(1)).emit(start("a"), content("a", "Paying"));
     await sees(tab, "Pay 500|Paying");

@@ -59,11 +59,13 @@ async function open(t, { id, token }, send = () => assert.fail("nothing is sent"
     replaceMessage: (index, message) => (state.messages[index] = structuredClone(message)),
     snapshot: structuredClone,
   };
-  const chat = new AbstractChat({ id, state, transport: chatTransport({ client, send: async (request) => send(request), ...options }) });
+  const transport = chatTransport({ client, send: async (request) => send(request), ...options });
+  const chat = new AbstractChat({ id, state, transport });
+  const stop = () => Promise.all([chat.stop(), transport.cancel(id)]);
   const parts = () => (chat.lastMessage?.role === "assistant" ? chat.lastMessage.parts : []);
   const text = () => parts().map((part) => part.text ?? "").join("");
   const shows = (wanted) => eventually(() => text() === wanted, () => `${wanted.slice(0, 50)}; it shows ${text().slice(0, 50)} (${chat.status}, ${chat.error})`);
-  return Object.assign(page, { chat, runs: runsOf(client, id), parts, text, shows, types: () => parts().map(({ type }) => type) });
+  return Object.assign(page, { chat, stop, runs: runsOf(client, id), parts, text, shows, types: () => parts().map(({ type }) => type) });
 }
 
 const opening = (id = "0") => [{ type: "start" }, { type: "start-step" }, { type: "text-start", id }];
@@ -166,10 +168,10 @@ describe("a chat on runs", { concurrency: true }, () => {
   test("stop reaches the back end, and the next answer does not mix with the stopped one", MAY_HANG, async (t) => {
     const { answers, send } = onRuns((n) => [...opening(), delta(`answer ${n}`)]);
     const place = await newChat();
-    const { chat, shows, runs } = await open(t, place, send);
+    const { chat, shows, runs, stop } = await open(t, place, send);
     void chat.sendMessage({ text: "one" });
     await shows("answer 1");
-    await chat.stop();
+    await stop();
     const second = chat.sendMessage({ text: "two" });
     await eventually(async () => (await runs.get(answers[0].run.id)).state === "cancelled");
     assert.equal(answers[0].run.signal.reason.name, "AbortError");
@@ -185,10 +187,10 @@ describe("a chat on runs", { concurrency: true }, () => {
   test("a stop before the run has started cancels it when it does", MAY_HANG, async (t) => {
     const { answers, send } = onRuns();
     let queued;
-    const { chat } = await open(t, await newChat(), (request) => (queued = request));
+    const { chat, stop } = await open(t, await newChat(), (request) => (queued = request));
     void chat.sendMessage({ text: "one" });
     await eventually(() => queued);
-    await chat.stop();
+    await stop();
     await (await send(queued)).finished;
     assert.deepEqual([answers[0].run.signal.reason.name, chat.status], ["AbortError", "ready"]);
   });
@@ -198,7 +200,7 @@ describe("a chat on runs", { concurrency: true }, () => {
     const { answers, send } = onRuns(() => [...opening(), delta("a")]);
     const first = await open(t, place, send);
     const answered = first.chat.sendMessage({ text: "one" });
-    const { chat, shows, runs } = await open(t, place);
+    const { chat, shows, runs, stop } = await open(t, place);
     await first.shows("a");
     void chat.resumeStream();
     await shows("a");
@@ -206,7 +208,7 @@ describe("a chat on runs", { concurrency: true }, () => {
     answers[0].write(delta("b"));
     await shows("ab");
     assert.deepEqual([chat.messages.length, chat.lastMessage.id, (await runs.get(answers[0].run.id)).cancelRequested], [1, first.chat.lastMessage.id, false]);
-    await chat.stop();
+    await stop();
     await answered;
     assert.deepEqual([first.chat.status, answers[0].run.signal.aborted], ["ready", true]);
   });

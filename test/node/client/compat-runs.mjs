@@ -55,7 +55,7 @@ describe("runs across releases", () => {
   }
 
   /** Sends a message, and waits until the page has the beginning of the answer. */
-  async function startChat({ id, client }, { createPublisher, streamChat }, abortSignal) {
+  async function startChat({ id, client }, { createPublisher, streamChat }) {
     const chat = {};
     const produce = (run) => new ReadableStream({
       start(controller) {
@@ -66,7 +66,8 @@ describe("runs across releases", () => {
     const send = async ({ chatId, runId }) => {
       chat.finished = (await streamChat(createPublisher(service), { chatId, runId, timeoutMillis: 600_000 }, produce)).finished;
     };
-    chat.answer = read(await chatTransport({ client, send }).sendMessages({ chatId: id, trigger: "submit-message", messages: [], abortSignal }));
+    chat.transport = chatTransport({ client, send });
+    chat.answer = read(await chat.transport.sendMessages({ chatId: id, trigger: "submit-message", messages: [] }));
     await until(() => chat.answer.text() === "Hello" && chat.finished !== undefined, "the beginning of the answer");
     return chat;
   }
@@ -163,9 +164,8 @@ describe("runs across releases", () => {
 
     test(`stopping a chat reaches the ${version} back end`, MAY_HANG, async (t) => {
       const page = await openPage(t);
-      const stop = new AbortController();
-      const { finished, run } = await startChat(page, backEnd, stop.signal);
-      stop.abort();
+      const { finished, run, transport } = await startChat(page, backEnd);
+      await transport.cancel(page.id);
       await finished;
       assert.equal((await page.runs.get(run.id)).state, "cancelled");
     });

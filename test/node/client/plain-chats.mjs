@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { MAY_HANG } from "../until.mjs";
-import { sdkVersion } from "./peers.mjs";
 import { denied, eventually, holdEnds, lineOf, plain, project, publisher, refunded, Room } from "./room.mjs";
 
 const { streamChat } = await project.load("@statuswire/client/server");
@@ -136,45 +135,33 @@ test("a reload resumes a worker that has its own metadata.worker", MAY_HANG, asy
   assert.notEqual(await transport.reconnectToStream({ chatId: room.id }), null);
 });
 
-/** What React's `useChat` of SDK 7 does to a transport in a page. Then an abort may be leaving. */
-function wrap(transport) {
-  const inPage = (method) => (request) => {
-    globalThis.window = globalThis;
-    try {
-      return transport[method](request);
-    } finally {
-      delete globalThis.window;
-    }
-  };
-  return { ...transport, sendMessages: inPage("sendMessages"), reconnectToStream: inPage("reconnectToStream") };
-}
-
-describe("stop() in React's useChat", { concurrency: 4 }, () => {
+describe("a Stop", { concurrency: 4 }, () => {
   for (const stores of [false, true]) {
-    test(`send, Stop, send cancels the first answer and gets the second${stores ? ", with messages" : ""}`, MAY_HANG, async (t) => {
+    test(`cancels the first answer, and the next message gets its own${stores ? ", with messages" : ""}`, MAY_HANG, async (t) => {
       const room = await Room.create(t, { stores });
-      const { chat, shows } = await room.plain("alice", { wrap });
+      const { chat, transport, shows } = await room.plain();
       room.hold();
       const sent = chat.sendMessage({ text: "slowly now" });
       await shows(["slowly now", "slowly."], "streaming");
-      await Promise.all([chat.stop(), sent]);
+      await Promise.all([chat.stop(), transport.cancel(room.id), sent]);
       await chat.sendMessage({ text: "two" });
       assert.deepEqual([chat.error, chat.messages.map(lineOf)], [undefined, ["slowly now", "slowly.", "two", "two."]]);
       await eventually(async () => `${await room.states()}` === "cancelled,completed");
     });
   }
 
-  if (sdkVersion === 7) {
-    test("a message after leaving and coming back cancels nothing", MAY_HANG, async (t) => {
-      const room = await Room.create(t, { stores: false });
-      const left = await room.plain("alice", { wrap });
-      room.hold();
-      void left.chat.sendMessage({ text: "slowly" });
-      await left.shows(["slowly", "slowly."], "streaming");
-      await left.chat.stop();
-      const back = await room.plain("alice", { messages: left.chat.messages, wrap: () => wrap(left.transport) });
-      await back.chat.sendMessage({ text: "two" });
-      assert.deepEqual((await left.runs.list()).runs.map((run) => [run.state, run.cancelRequested]), [["completed", false], ["running", false]]);
-    });
-  }
+  test("without cancel leaves the answer alone, also at the next message", MAY_HANG, async (t) => {
+    const room = await Room.create(t, { stores: false });
+    const { chat, shows, runs } = await room.plain();
+    room.hold();
+    void chat.sendMessage({ text: "slowly" });
+    await shows(["slowly", "slowly."], "streaming");
+    await chat.stop();
+    await chat.sendMessage({ text: "two" });
+    assert.deepEqual((await runs.list()).runs.map((run) => [run.state, run.cancelRequested]), [["completed", false], ["running", false]]);
+  });
+
+  test("cannot be left to the SDK by an option", MAY_HANG, async (t) => {
+    await assert.rejects((await Room.create(t)).plain("alice", { stopCancels: true }), /transport\.cancel/);
+  });
 });

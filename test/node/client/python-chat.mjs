@@ -14,7 +14,7 @@ const project = await newProject(6, ["@ag-ui/client", "rxjs"]);
 const { connect } = await project.load("@statuswire/client");
 const { StatuswireAgent } = await project.load("@statuswire/client/ag-ui");
 const { streamAgUi } = await project.load("@statuswire/client/ag-ui/server");
-const { createPublisher, streamChat } = await project.load("@statuswire/client/server");
+const { createPublisher, streamChat, withAnswer, withRequest } = await project.load("@statuswire/client/server");
 
 let server;
 let token;
@@ -141,4 +141,44 @@ test("the AG-UI client reads a Python agent and resumes its interrupt", MAY_HANG
   assert.deepEqual([agent.pendingInterrupts.map(({ id }) => id), agent.state.own_name], [["i1"], null]);
   await agent.runAgent({ resume: [{ interruptId: "i1", status: "resolved", payload: { approved: true } }] });
   assert.deepEqual(agent.messages.map(({ content }) => content), ["Refund", "hm", awkward.join(""), "paid"]);
+});
+
+test("both libraries add a turn to saved messages in the same way", MAY_HANG, async () => {
+  const part = (state, more) => ({ type: "tool-refund", toolCallId: "t", input: {}, state, ...more });
+  const special = {
+    "a?": [part("approval-requested", { approval: { id: "q" } })],
+    "a!": [part("approval-responded", { approval: { id: "q", approved: true } })],
+    "a+": [{ type: "text", text: "a" }, { type: "text", text: "+" }],
+  };
+  const roles = { u: "user", a: "assistant", s: "system" };
+  // A message's name has its role and its id, and may end with a sign for its content.
+  const list = (names) => (names.match(/\S+/g) ?? []).map((name) => ({ id: name.replace(/\W$/, ""), role: roles[name[0]], parts: special[name] ?? [{ type: "text", text: name }] }));
+  const names = (messages) => messages.map(({ parts }) => parts.map((one) => one.text ?? one.state).join("")).join(" ");
+  const hash = [..."u2"].reduce((sum, character) => Math.imul(sum ^ character.charCodeAt(0), 0x01000193), 0x811c9dc5) >>> 0;
+  const editId = `chat-ed17ed00${hash.toString(16).padStart(8, "0")}ed17${"0".repeat(12)}`;
+  const cases = [
+    ["request", "u1 a1 u2 a2", "u1 a1 u3", "u1 a1 u2 a2 u3"],
+    ["request", "u1 a1", "u2", "u1 a1 u2"],
+    ["request", "u1 a1", "u1* a1* s u2", "u1 a1 u2"],
+    ["request", "u1 a1", "u1 a1 s", "u1 a1"],
+    ["request", "u1", "u1 a1 u2", "u1 a1 u2"],
+    ["request", "", "u1 a1 u2", "u1 a1 u2"],
+    ["request", "u1 a1 u2 a2 u3 a3", "u2*", "u1 a1 u2*"],
+    ["request", "u1 a1 u2 a2", "u1 a1 u3", "u1 a1 u3", editId],
+    ["request", "u1 a?", "u1 a!", "u1 approval-responded"],
+    ["request", "u1 a?", "u2", "u1 output-denied u2"],
+    ["request", "u1 a!", "u2", "u1 output-error u2"],
+    ["answer", "u1", "u1 a1", "u1 a1"],
+    ["answer", "u1 u2 a2", "u1 a1", "u1 a1 u2 a2"],
+    ["answer", "u1 a! u2", "u1 a+", "u1 a+ u2"],
+    ["answer", "u1 a+", "u1 a?", "u1 a+"],
+    ["answer", "u2", "u1 a1", "u2"],
+  ];
+  const calls = cases.map(([kind, saved, given, , runId = "r"]) => [kind, list(saved), kind === "request" ? { runId, messages: list(given) } : list(given)]);
+  const results = calls.map(([kind, saved, given]) => (kind === "request" ? withRequest : withAnswer)(saved, given));
+  assert.deepEqual(results.map(names), cases.map(([, , , wanted]) => wanted));
+  const script = "import json, sys, statuswire\nprint(json.dumps([getattr(statuswire, f'with_{kind}')(*rest) for kind, *rest in json.loads(sys.argv[1])]))";
+  const env = { ...process.env, PYTHONPATH: join(root, "python", "src") };
+  const { stdout } = await promisify(execFile)(process.env.STATUSWIRE_PYTHON ?? "/usr/bin/python3", ["-c", script, JSON.stringify(calls)], { env });
+  assert.deepEqual(JSON.parse(stdout), JSON.parse(JSON.stringify(results)));
 });

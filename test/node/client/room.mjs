@@ -9,13 +9,13 @@ import { newProject, sdkVersion } from "./peers.mjs";
 import { Server } from "./statuswire.mjs";
 
 export const project = await newProject(sdkVersion);
-const { AbstractChat, convertToModelMessages, jsonSchema, streamText, tool, validateUIMessages } = await project.load("ai");
+const { AbstractChat, convertToModelMessages, generateId, jsonSchema, streamText, tool, validateUIMessages } = await project.load("ai");
 const { MockLanguageModelV3 } = await project.load("ai/test");
 const { connect } = await project.load("@statuswire/client");
 const { chatTransport } = await project.load("@statuswire/client/ai");
 const { shareChat } = await project.load("@statuswire/client/ai/shared");
 const { runsOf } = await project.load("@statuswire/client/runs");
-const { createPublisher, streamChat } = await project.load("@statuswire/client/server");
+const { createPublisher, streamChat, withAnswer, withRequest } = await project.load("@statuswire/client/server");
 globalThis.AI_SDK_LOG_WARNINGS = false;
 
 export const eventually = (holds, what = String(holds)) => until(holds, what, MAY_HANG.timeout / 2);
@@ -58,13 +58,19 @@ export class Room {
   id = `room-${++count}`;
   refunds = 0;
   prompts = [];
+  saved = [];
+  isDown = false;
+  failures = 0; // requests while it was down
   #gate;
   #open;
 
-  /** `stores`: the back end passes the messages on, and not only `chatId` and `runId`. */
-  static async create(t, { stores = true, exists = true, run = {}, on = server } = {}) {
+  /**
+   * `stores`: the back end passes the messages on, and not only `chatId` and `runId`.
+   * `saves`: it adds each "turn" to `saved`, or replaces them with the page's "list".
+   */
+  static async create(t, { stores = true, saves, exists = true, run = {}, on = server } = {}) {
     const own = createPublisher({ url: on.http, token: await readFile(join(on.data, "keys", "service.token"), "utf8") });
-    const room = Object.assign(new Room(), { t, stores, run, server: on, publisher: own });
+    const room = Object.assign(new Room(), { t, stores, saves, run, server: on, publisher: own });
     if (exists) await room.create();
     t.after(() => room.release());
     return room;
@@ -101,33 +107,45 @@ export class Room {
   }
 
   send = async (request, options = {}) => {
+    if (this.isDown) {
+      this.failures++;
+      throw new Error("down");
+    }
     const { chatId, runId, messages, after: seen, changes } = plain(request);
     const model = new MockLanguageModelV3({ doStream: async ({ prompt }) => (this.prompts.push(prompt), { stream: ReadableStream.from(this.#speak(prompt)) }) });
     const inputSchema = jsonSchema({ type: "object" });
     const execute = async () => (this.refunds++, await this.#gate, "refunded");
     const tools = { refund: tool({ inputSchema, needsApproval: true, execute }), locate: tool({ inputSchema }) };
     const prompt = await convertToModelMessages(options.validates === false ? messages : await validateUIMessages({ messages }));
+    const answer = (run, given, stream) => streamText({ model, messages: given, allowSystemInMessages: true, tools, abortSignal: run.signal }).toUIMessageStream(stream);
+    const answerAndSave = async (run) => {
+      const isWhole = this.saves === "list";
+      const all = isWhole ? messages : withRequest(this.saved, { runId, messages, changes });
+      this.saved = plain(all);
+      const onFinish = (result) => void (this.saved = plain(isWhole ? result.messages : withAnswer(this.saved, result.messages)));
+      return answer(run, await convertToModelMessages(all), { originalMessages: all, generateMessageId: generateId, onFinish });
+    };
     return streamChat(options.publisher ?? this.publisher, { chatId, runId, timeoutMillis: 600_000, ...(this.stores && { messages, after: seen, changes }), ...this.run, ...options.run }, (run) =>
-      streamText({ model, messages: prompt, allowSystemInMessages: true, tools, abortSignal: run.signal }).toUIMessageStream(options.stream));
+      (this.saves ? answerAndSave(run) : answer(run, prompt, options.stream)));
   };
 
-  async #connect(name, socket = WebSocket) {
-    const client = await connect({ servers: this.server.ws, token: this.server.tokensOf(this.user(name)), WebSocket: socket, timeoutMillis: MAY_HANG.timeout });
+  async #connect(name, socket = WebSocket, reconnect = undefined) {
+    const client = await connect({ servers: this.server.ws, token: this.server.tokensOf(this.user(name)), WebSocket: socket, reconnect, timeoutMillis: MAY_HANG.timeout });
     this.t.after(() => client.close());
     return client;
   }
 
-  async shared(name = "alice", { socket, ...options } = {}) {
-    const client = await this.#connect(name, socket);
+  async shared(name = "alice", { socket, reconnect, ...options } = {}) {
+    const client = await this.#connect(name, socket, reconnect);
     const shared = shareChat(Chat, { client, id: this.id, send: this.send, ...options });
     this.t.after(() => shared.close());
     return this.#tab(client, shared.chat, { shared, loaded: () => eventually(() => !shared.current.isLoading) });
   }
 
-  async plain(name = "alice", { messages, onToolCall, onData, wrap = (transport) => transport, ...options } = {}) {
+  async plain(name = "alice", { messages, onToolCall, onData, ...options } = {}) {
     const client = await this.#connect(name);
     const transport = chatTransport({ client, send: this.send, ...options });
-    return this.#tab(client, new Chat({ id: this.id, messages: structuredClone(messages), onToolCall, onData, transport: wrap(transport) }), { transport });
+    return this.#tab(client, new Chat({ id: this.id, messages: structuredClone(messages), onToolCall, onData, transport }), { transport });
   }
 
   #tab(client, chat, more) {

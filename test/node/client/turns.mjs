@@ -605,9 +605,9 @@ for (const stores of [true, false]) {
 }
 
 describe("chatTransport", { concurrency: true }, () => {
-  test("without stopCancels, stop only leaves, and cancel reaches the back end", MAY_HANG, async (t) => {
+  test("stop only leaves, and cancel reaches the back end", MAY_HANG, async (t) => {
     const room = await Room.create(t);
-    const [alice, bob] = [await room.plain("alice", { stopCancels: false }), await room.plain("bob", { stopCancels: false })];
+    const [alice, bob] = [await room.plain("alice"), await room.plain("bob")];
     room.hold();
     void alice.chat.sendMessage({ text: "slowly" });
     await alice.shows(["slowly", "slowly."], "streaming");

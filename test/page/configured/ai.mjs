@@ -197,30 +197,7 @@ test("the how-to's transport: send, leave, reload, stop, send again, approve fro
   await sees(page, "#status", /^error: the run timed out/);
 });
 
-if (sdkVersion === 6) {
-  test("a page for SDK 6 that was written without cancel still stops its answer, and is warned", slow, async (t) => {
-    const port = await freePort();
-    await server.run("conversation", "create", "earlier", "--owner", "alice");
-    const chat = (await chatSnippet("chatTransport(")).replace("transport.cancel(id)", "null").replace("stopCancels: false,", "");
-    const { folder, url } = await project(t, {
-      ...siteFiles(port),
-      "client.js": clientModule,
-      "page.js": chatPage.replaceAll('"chat"', '"earlier"'),
-      "chat.js": chat,
-      "route.js": (await transportRoute()).replace("publisher, { chatId", "publisher, { timeoutMillis: 3_600_000, chatId"),
-    });
-    const worker = start(t, folder, ["worker.js", "./route.js"], { PORT: port, STATUSWIRE_URL: server.http, STATUSWIRE_TOKEN: serviceToken });
-    const [page] = await Promise.all([tab(t, url), worker.prints("listening")]);
-    await page.click("#count");
-    await sees(page, "#messages", /^count\|one$/);
-    await page.click("#stop");
-    await worker.prints("model aborted");
-    const logged = (await page.consoleMessages()).map((message) => message.text());
-    assert.equal(logged.filter((text) => text.includes("Pass stopCancels: false")).length, 1);
-  });
-}
-
-test("stop() alone cancels the answer of a page's own Chat, and dispose() does not", slow, async (t) => {
+test("neither stop() nor dispose() cancels the answer of a page's own Chat, and cancel does", slow, async (t) => {
   const port = await freePort();
   await server.run("conversation", "create", "own", "--owner", "alice");
   const page = `
@@ -229,7 +206,8 @@ test("stop() alone cancels the answer of a page's own Chat, and dispose() does n
     import { chatTransport } from "@statuswire/client/ai";
     const client = createClient({ servers: "/ws", token: import.meta.env.VITE_TOKEN });
     const send = ({ chatId, runId, messages }) => fetch("/api/chat", { method: "POST", body: JSON.stringify({ chatId, runId, messages }) });
-    window.newChat = () => (window.chat = new Chat({ id: "own", transport: chatTransport({ client, send }) }));`;
+    window.transport = chatTransport({ client, send });
+    window.newChat = () => (window.chat = new Chat({ id: "own", transport: window.transport }));`;
   const route = (await transportRoute()).replace("publisher, { chatId", "publisher, { timeoutMillis: 3_600_000, chatId");
   const { folder, url } = await project(t, { ...siteFiles(port), "page.js": page, "route.js": route }, { minify: true });
   const worker = start(t, folder, ["worker.js", "./route.js"], { PORT: port, STATUSWIRE_URL: server.http, STATUSWIRE_TOKEN: serviceToken });
@@ -241,7 +219,10 @@ test("stop() alone cancels the answer of a page's own Chat, and dispose() does n
   await has("one");
   worker.child.stdin.write(" two");
   await has("one two");
-  await one.evaluate(() => window.chat.stop());
+  await one.evaluate(async () => void (await window.chat.stop(), window.newChat().resumeStream()));
+  worker.child.stdin.write(" three");
+  await has("one two three");
+  await one.evaluate(() => window.transport.cancel("own"));
   await worker.prints("model aborted");
 });
 

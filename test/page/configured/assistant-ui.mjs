@@ -9,7 +9,7 @@ import { build, preview } from "../../../client/node_modules/vite/dist/node/inde
 import { newProject, root } from "../../node/client/peers.mjs";
 import { freePort } from "../../node/client/port.mjs";
 import { Server } from "../../node/client/statuswire.mjs";
-import { MAY_HANG } from "../../node/until.mjs";
+import { MAY_HANG, until } from "../../node/until.mjs";
 import { launch, openPage, shows } from "../chromium.mjs";
 
 const slow = { timeout: 2 * MAY_HANG.timeout };
@@ -28,15 +28,17 @@ const script = `
   const { id, servers, token } = Object.fromEntries(new URLSearchParams(location.search));
   const client = createClient({ servers, token });
   const send = (request) => window.send(JSON.stringify(request));
-  const agent = new StatuswireAgent({ client, threadId: id, send, abortCancels: false });
-  const useRuntime = id === "ag-ui" ? () => useThread(agent) : () => useAISDKRuntime(useSharedChat({ id, send }));
+  const agent = new StatuswireAgent({ client, threadId: id, send });
+  const useRuntime = id.startsWith("ag-ui") ? () => useThread(agent) : () => useAISDKRuntime(useSharedChat({ id, send }));
 
   const composer = (name) => h(ComposerPrimitive.Root, null, h(ComposerPrimitive.Input, { "aria-label": name }), h(ComposerPrimitive.Send, null, "Send " + name));
   const Message = () => h(MessagePrimitive.Root, null,
     h("div", { className: "text" }, h(MessagePrimitive.Parts)), h(ActionBarPrimitive.Edit, null, "Edit"), h(BranchPickerPrimitive.Previous, null, "Previous"));
   const Thread = () => h(AssistantRuntimeProvider, { runtime: useRuntime() },
-    h(ThreadPrimitive.Messages, { components: { Message, EditComposer: () => composer("edit") } }), composer("new"));
-  createRoot(document.getElementById("root")).render(h(StatuswireProvider, { client }, h(Thread)));`;
+    h(ThreadPrimitive.Messages, { components: { Message, EditComposer: () => composer("edit") } }), composer("new"),
+    h(ComposerPrimitive.Cancel, { onClick: () => id.startsWith("ag-ui") && agent.cancel() }, "Stop"));
+  window.root = createRoot(document.getElementById("root"));
+  window.root.render(h(StatuswireProvider, { client }, h(Thread)));`;
 
 let browser;
 let server;
@@ -107,3 +109,34 @@ for (const [id, backEnd] of Object.entries(backEnds)) {
     await answered("Pay 500", "ok 1", "After all", "ok 4");
   });
 }
+
+test("Stop cancels an AG-UI turn, and leaving does not", slow, async (t) => {
+  const id = "ag-ui-stop";
+  await server.run("conversation", "create", id, "--owner", "alice");
+  const url = `${site.resolvedUrls.local[0]}?${new URLSearchParams({ id, servers: server.ws, token: await server.sign("alice", 3_600) })}`;
+  const turns = [];
+  const backEnd = (body) => streamAgUi(publisher, JSON.parse(body), (run) => new ReadableStream({
+    start(events) {
+      events.enqueue({ type: "TEXT_MESSAGE_CHUNK", messageId: `a${turns.push({ run, events })}`, delta: `half ${turns.length}` });
+    },
+  }));
+  const page = await openPage(t, browser, { url, before: (one) => one.exposeFunction("send", async (body) => void (await backEnd(body))) });
+  const ask = async (number) => {
+    await page.getByLabel("new", { exact: true }).fill("go");
+    await page.getByRole("button", { name: "Send new" }).click();
+    await shows(page.locator(".text"), new RegExp(`half ${number}`), MAY_HANG.timeout / 2);
+  };
+  const ended = async ({ run }) => {
+    await until(async () => (await publisher.getRun(id, run.id)).endedAt, "the turn to end", MAY_HANG.timeout / 2);
+    return publisher.getRun(id, run.id);
+  };
+  await ask(1);
+  await page.getByRole("button", { name: "Stop" }).click();
+  assert.equal((await ended(turns[0])).state, "cancelled");
+  await ask(2);
+  await page.evaluate(() => window.root.unmount());
+  await page.reload();
+  turns[1].events.enqueue({ type: "RUN_FINISHED", threadId: "t", runId: "r" });
+  const { state, cancelRequested } = await ended(turns[1]);
+  assert.deepEqual([state, cancelRequested], ["completed", false]);
+});

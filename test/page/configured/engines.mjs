@@ -37,11 +37,9 @@ const wrappedChat = `
   import { createClient } from "@statuswire/client";
   import { chatTransport } from "@statuswire/client/ai";
   const client = createClient({ servers, token });
-  window.warnings = [];
-  console.warn = (text) => window.warnings.push(text);
-  window.ask = (options) => {
+  window.ask = () => {
     window.runId = undefined;
-    const transport = (window.transport = chatTransport({ ...options, client, send: async ({ runId }) => (window.runId = runId) }));
+    const transport = (window.transport = chatTransport({ client, send: async ({ runId }) => (window.runId = runId) }));
     window.chat = new Chat({ id: "c", transport: { ...transport, sendMessages: async (request) => await transport.sendMessages(request) } });
     window.chat.sendMessage({ text: "Hello" });
   };`;
@@ -89,11 +87,11 @@ for (const engine of engines) {
       await eventually(async () => /Check 2 of 40.*working days/.test(await saved()));
     });
 
-    test("an explicit cancel stops the model behind a wrapper in an es2016 build, and stop() alone warns", slow, async (t) => {
+    test("an explicit cancel stops the model behind a wrapper in an es2016 build", slow, async (t) => {
       const [{ url, publisher }, browser] = [await site(t, wrappedChat), await openBrowser(t, engine)];
       const tab = await browser.open(url);
-      const ask = async (options) => {
-        await tab.evaluate((given) => void window.ask(given), options);
+      const ask = async () => {
+        await tab.evaluate(() => void window.ask());
         await eventually(() => tab.evaluate(() => window.runId));
         let signal;
         const start = (controller) => [{ type: "start" }, { type: "text-start", id: "0" }].forEach((chunk) => controller.enqueue(chunk));
@@ -101,17 +99,10 @@ for (const engine of engines) {
         await eventually(() => tab.evaluate(() => window.chat.status === "streaming"));
         return { ...turn, signal };
       };
-      const { id, finished, signal } = await ask({ stopCancels: false });
+      const { id, finished, signal } = await ask();
       await tab.evaluate(() => Promise.all([window.chat.stop(), window.transport.cancel("c")]));
       await finished;
-      assert.deepEqual([signal.aborted, (await publisher.getRun("c", id)).state, await tab.evaluate(() => window.warnings)], [true, "cancelled", []]);
-
-      const guessed = await ask({});
-      await tab.evaluate(() => window.chat.stop());
-      await eventually(() => tab.evaluate(() => window.warnings.length > 0));
-      assert.match(await tab.evaluate(() => window.warnings.join()), /^Statuswire: .*deprecated.*transport\.cancel/);
-      await tab.evaluate(() => window.transport.cancel("c"));
-      await guessed.finished;
+      assert.deepEqual([signal.aborted, (await publisher.getRun("c", id)).state], [true, "cancelled"]);
     });
 
     test("a page with a shared socket works after Back, and other tabs while it is away", slow, async (t) => {

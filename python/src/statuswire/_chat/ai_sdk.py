@@ -19,6 +19,7 @@ from .turn import Answer
 _DELTA_FIELDS = {"text-delta": "delta", "reasoning-delta": "delta", "tool-input-delta": "inputTextDelta"}
 _BOUNDARIES = ("finish", "abort", "error", "reset-step")  # after these, a snapshot would come too late
 _TOOL_ERRORS = ("tool-input-error", "tool-output-error")
+_SHOWN = ("user", "assistant")
 _NULLABLE = ("data", "input", "output")
 _CUT_ID = re.compile("chat-ed17ed00(?!.{8}ed17)")  # names removed messages, and no edit: docs/reference/chat-format.md
 
@@ -41,7 +42,7 @@ def chat(self: Session, conversation: Id, request: object, options: TurnOptions,
         conversation=id_of("conversation", conversation),
         id=id,
         after=body.get("after", ...),
-        input=_input_of(id, last) if messages else None,
+        input=_input_of(id, messages) if messages else None,
         decisions=_decisions_in(last),
         has_stray_approval=any(_has_stray(step, one is last) for one in messages for step in _steps_of(one)),
         controllers=settings.get("controllers"),
@@ -54,12 +55,14 @@ def chat(self: Session, conversation: Id, request: object, options: TurnOptions,
     return start()
 
 
-def _input_of(id: str, last: Object) -> Object:
+def _input_of(id: str, messages: list[Object]) -> Object:
     """Empty changes keep every page from applying a cut that is no edit."""
-    if last.get("role") not in ("user", "assistant"):
+    *earlier, last = messages
+    if last.get("role") not in _SHOWN:
         return {"messages": []}
     changes: Object | None = {"removed": [], "order": [], "changed": []} if _CUT_ID.match(id) else None
-    return given(messages=[last], changes=changes)
+    follows = next((one.get("id") for one in reversed(earlier) if one.get("role") in _SHOWN), None)
+    return given(messages=[last], changes=changes) | {"follows": follows}
 
 
 def _title_of(messages: list[Object]) -> str | None:

@@ -1,0 +1,55 @@
+// A stored decision is carried out by the next turn. Pages ask for that turn until it has begun.
+
+import { retryMillis } from "../context.ts";
+import { pause } from "../deferred.ts";
+import type { TurnFollower, TurnsView } from "./follower.ts";
+import { requestTurn } from "./request.ts";
+import { newRunId } from "./turn.ts";
+
+/** How long a tab leaves it to the one that gave the last answer to ask for the next turn. */
+export const patienceMillis = 3_000;
+
+/** Whether a user has answered, and neither a turn nor a Stop has followed. A restore makes the answers void. */
+export const hasPendingAnswer = ({ approvals }: TurnsView): boolean =>
+  approvals !== undefined &&
+  !approvals.cancelRequested &&
+  approvals.state !== "cancelled" &&
+  approvals.state !== "failed" &&
+  Object.values(approvals.questions).some(({ state }) => state === "answered");
+
+/** Resolves when the view has the answers that are stored by now, or if they cannot be read. */
+export async function awaitAnswers(turns: TurnFollower): Promise<void> {
+  const id = turns.view.approvals?.id;
+  const stored = id === undefined ? undefined : await turns.requests.get(id, false).catch(() => undefined);
+  if (stored === undefined) return;
+  const { run } = stored;
+  await turns.until(
+    ({ state, approvals }) => state === "ended" || approvals?.id !== run.id || approvals.rev >= run.rev,
+  );
+}
+
+/**
+ * Goes on asking for the turn after the user has left the chat, and then stops the follower.
+ * It ends with the decision: at a turn, a Stop, a deletion, the loss of access or the client's end.
+ */
+export async function carryOut(
+  turns: TurnFollower,
+  send: (turn: { runId: string; after: string | null }) => Promise<unknown>,
+  startMillis: number,
+): Promise<void> {
+  const { newest, approvals } = turns.view;
+  const after = newest?.id ?? null;
+  const over = new AbortController();
+  const { signal } = over;
+  const isOver = (view: TurnsView): boolean =>
+    view.state === "ended" || view.approvals?.id !== approvals?.id || !hasPendingAnswer(view);
+  void turns.until(isOver).then(() => over.abort());
+  for (let attempt = 0; ; attempt++) {
+    await pause(retryMillis(attempt, undefined), signal);
+    if (signal.aborted) break;
+    const runId = newRunId();
+    const request = { runId, after, hasDecisions: true, send: () => send({ runId, after }), startMillis, signal };
+    await requestTurn(turns, request).catch(() => {}); // nobody is there to see it
+  }
+  turns.stop();
+}
