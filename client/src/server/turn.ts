@@ -20,6 +20,7 @@ import {
   notStored,
 } from "./approvals.ts";
 import { areValid, type Claims, currentApprovals, hasClaims, hasUnusableAnswer, isControlled } from "./decisions.ts";
+import { textOf } from "./failure.ts";
 import type { Publisher } from "./publisher.ts";
 import { attemptEnded, type RunOptions, type WorkerRun } from "./run.ts";
 import type { StoredRun } from "./stored.ts";
@@ -166,8 +167,10 @@ export async function endTurn(
     else asked = { approvals: approvals.map((approval) => approval.id), approval_run: id };
   }
   const all = { ...result, ...asked };
+  // A turn that was stopped has not finished.
+  if (error === undefined && run.signal.aborted) internalError ??= textOf(run.signal.reason);
   await run
-    .end({ error: error ?? run.signal.reason, internalError, result: Object.keys(all).length > 0 ? all : undefined })
+    .end({ error, internalError, result: Object.keys(all).length > 0 ? all : undefined })
     .catch((failure: unknown) => hasCode(failure, "stale_attempt") || onError(failure));
 }
 
