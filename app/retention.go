@@ -16,9 +16,10 @@ import (
 // This file connects trimming and the evidence of gaps. See ADR 0068.
 
 const (
-	// kindTrimming is the broadcast of a leader whose trimming is behind. It counts for trimmingLifetime.
+	// kindTrimming is the broadcast that says whether the leader's trimming is behind. A leader that is too
+	// busy to repeat it is still behind, so it counts for trimmingLifetime.
 	kindTrimming     = "trimming"
-	trimmingLifetime = 50 * time.Millisecond
+	trimmingLifetime = 2 * time.Second
 	// kindTurns is the broadcast of streams.TrimmerOptions.OnTurns.
 	kindTurns = "turns"
 )
@@ -30,7 +31,7 @@ func (a *App) startTrimmer() (lacksSpace func() bool) {
 		LedStore:       a.engine.LedStatusStore,
 		ConnectManager: func() (*nats.Conn, error) { return a.engine.Connect(natsconf.ComponentStreams) },
 		ConnectReader:  func() (*nats.Conn, error) { return a.engine.Connect(natsconf.ComponentBroadcaster) },
-		OnBehind:       func() { a.peers.Tell(kindTrimming, struct{}{}) },
+		OnBehind:       func(isBehind bool) { a.peers.Tell(kindTrimming, isBehind) },
 		OnTurns:        func() { a.peers.Tell(kindTurns, struct{}{}) },
 		Logger:         a.log,
 	})
@@ -41,7 +42,13 @@ func (a *App) startTrimmer() (lacksSpace func() bool) {
 	peers.Subscribe(a.peers, kindTurns, func(string, struct{}) { a.trimmer.CountRemoteTurns() })
 	var toldAt atomic.Pointer[time.Time]
 	toldAt.Store(new(time.Time))
-	peers.Subscribe(a.peers, kindTrimming, func(string, struct{}) { toldAt.Store(new(time.Now())) })
+	peers.Subscribe(a.peers, kindTrimming, func(_ string, isBehind bool) {
+		var at time.Time
+		if isBehind {
+			at = time.Now()
+		}
+		toldAt.Store(&at)
+	})
 	return func() bool { return a.trimmer.IsBehind() || time.Since(*toldAt.Load()) < trimmingLifetime }
 }
 

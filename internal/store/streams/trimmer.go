@@ -45,8 +45,9 @@ type TrimmerOptions struct {
 	// ConnectManager opens a connection that may update STATUS and delete its messages, and ConnectReader
 	// one that may get them from the leader.
 	ConnectManager, ConnectReader func() (*nats.Conn, error)
-	// OnBehind is called every few milliseconds while IsBehind is true, to tell the other nodes.
-	OnBehind func()
+	// OnBehind is called every few milliseconds while IsBehind is true, and once with false after that, to tell
+	// the other nodes.
+	OnBehind func(isBehind bool)
 	// OnTurns is called whenever this node may have stored a tenth of the headroom. It must reach
 	// CountRemoteTurns on the other nodes, and must not block.
 	OnTurns func()
@@ -61,6 +62,7 @@ type Trimmer struct {
 
 	isBehind        atomic.Bool
 	isLeading       atomic.Bool
+	holdsOthers     atomic.Bool  // the last call of OnBehind had true
 	turns           atomic.Int64 // calls of IsBehind
 	turnsLeft       atomic.Int64 // calls of IsBehind until the Trimmer must have looked at the stream again
 	oldest, trimmed atomic.Uint64
@@ -71,7 +73,7 @@ type Trimmer struct {
 // StartTrimmer starts a Trimmer.
 func StartTrimmer(opts TrimmerOptions) *Trimmer {
 	t := &Trimmer{opts: opts, wake: make(chan struct{}, 1)}
-	t.allowTurns(opts.MaxBytes)
+	t.allowTurns(0)
 	t.tasks.Go(func() { t.run(t.tasks.Context()) })
 	return t
 }
@@ -95,7 +97,13 @@ func (t *Trimmer) IsBehind() bool {
 // CountRemoteTurns takes another node's OnTurns. It does not block.
 func (t *Trimmer) CountRemoteTurns() {
 	if t.spend(turnsPerLook(t.opts.MaxBytes)) && t.isLeading.Load() {
-		t.opts.OnBehind()
+		t.holdOthers(true)
+	}
+}
+
+func (t *Trimmer) holdOthers(isBehind bool) {
+	if wasBehind := t.holdsOthers.Swap(isBehind); wasBehind || isBehind {
+		t.opts.OnBehind(isBehind)
 	}
 }
 
@@ -120,13 +128,14 @@ func (t *Trimmer) run(ctx context.Context) {
 		store := t.opts.LedStore()
 		t.isLeading.Store(store != nil)
 		if store == nil {
-			t.allowTurns(t.opts.MaxBytes)
+			t.allowTurns(0) // this node can be elected at any moment, with a store that is nearly full
 			continue
 		}
 		var state server.StreamState
 		store.FastState(&state)
 		if !history.IsFilling(state.Bytes, t.opts.MaxBytes) {
 			t.allowTurns(t.opts.MaxBytes - int64(state.Bytes))
+			t.holdOthers(false)
 			continue
 		}
 		began := time.Now()

@@ -35,6 +35,7 @@ type watcher struct {
 	config   jetstream.StreamConfig
 	configAt time.Time
 	state    server.StreamState
+	isFull   bool // the limit has removed statuses since the store was last relieved
 	isBusy   bool // the last look found a flood, or work left to do
 
 	newest    sampler
@@ -127,12 +128,16 @@ func (w *watcher) look(ctx context.Context) error {
 		w.plan(ctx)
 	}
 	w.debt = max(0, w.debt-w.remover.freedBytes.Swap(0))
-	w.isBehind.Store(w.job != nil && w.debt > w.budget().maxDebt())
-	if w.isBehind.Load() {
-		w.opts.OnBehind()
-	}
+	w.isBehind.Store(w.job != nil && (w.debt > w.budget().maxDebt() || w.isOverdrawn()))
+	w.holdOthers(w.isBehind.Load())
 	w.isBusy = w.job != nil || w.backfill != nil || sampled > w.budget().headroom()/10
 	return nil
+}
+
+// isOverdrawn reports whether the store has used more of its headroom than a debt may, as when a new leader
+// inherits unfinished cuts. A full store has no headroom to protect.
+func (w *watcher) isOverdrawn() bool {
+	return !w.isFull && int64(w.state.Bytes) > w.budget().nearlyFull()+w.budget().maxDebt()
 }
 
 // readConfig also takes over the cuts of earlier leaders, and keeps the note of early removals ahead.
@@ -182,9 +187,11 @@ func (w *watcher) readState() {
 	isAtLimit := history.IsAtLimit(max(before.Bytes, w.state.Bytes), w.config.MaxBytes)
 	isEarly := time.Since(w.state.FirstTime) < w.config.MaxAge-w.config.MaxAge/100
 	removed := min(w.state.FirstSeq-before.FirstSeq, before.Msgs+w.state.LastSeq-before.LastSeq-w.state.Msgs)
+	w.isFull = w.isFull && int64(w.state.Bytes) > w.budget().nearlyFull()
 	if !isAtLimit || !isEarly || removed == 0 {
 		return
 	}
+	w.isFull = true
 	w.oldest.Add(removed)
 	if isWarningDue(&w.limitLoggedAt) {
 		w.opts.Logger.Warn("retention.max_bytes is shortening the history; raise it to keep statuses for retention.max_age",
