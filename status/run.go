@@ -18,7 +18,12 @@ const (
 	RunHeaderDelta  = "delta"  // its text was appended to a part
 	RunHeaderEvent  = "event"  // the server reports a change of the run
 	RunHeaderStatus = "status" // any other status of the run
+	// RunHeaderCurrent is never stored. With runs=live, it marks a message whose payload is the Run.
+	RunHeaderCurrent = "current"
 )
+
+// HeaderText marks a message that continues or replaces a part of a run, for a subscriber with text=live.
+const HeaderText = "Status-Text"
 
 // MustDeliver reports whether the headers are those of a run's delta or event. No filter may
 // skip these, because a subscriber builds the run from them.
@@ -233,6 +238,9 @@ type Run struct {
 	More     string            `json:"more,omitempty"`
 	// Omitted has, for each part that RunRequest.Tail has cut, the number of bytes before it.
 	Omitted map[string]int `json:"omitted,omitempty"`
+	// PartCategories has, with RunRequest.Tail, the categories of each part's deltas. It also lists the parts that
+	// only earlier attempts have had.
+	PartCategories map[string][]Category `json:"part_categories,omitempty"`
 }
 
 // FailedAttempt says why a run was retried.

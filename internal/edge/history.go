@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
 
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
@@ -367,7 +368,7 @@ func (r *historyReply) statusMessage(m history.Message) *nats.Msg {
 		status.HeaderTimeStamp: {m.Time.Format(time.RFC3339Nano)},
 	}
 	for name, value := range m.Header.All() {
-		if string(name) != runscope.HeaderParent {
+		if string(name) != runscope.HeaderParent && string(name) != runop.HeaderTextPosition {
 			h.Add(string(name), string(value))
 		}
 	}

@@ -157,6 +157,11 @@ func (a *acceptor) sendNewLocked(valid *ingest.Status, run *run, pending *pendin
 	if run.parentMark != "" {
 		a.header = natsproto.AppendField(a.header, runscope.HeaderParent, run.parentMark)
 	}
+	if pending.HasPart() {
+		var position [32]byte
+		a.header = natsproto.AppendField(a.header, runop.HeaderTextPosition,
+			run.text.PositionOf(&pending.Delta, run.rec.CurrentAttempt()).Append(position[:0]))
+	}
 	if isJoined {
 		a.header = natsproto.AppendField(a.header, headerHalf, strconv.FormatInt(int64(pending.Half), 16))
 	}

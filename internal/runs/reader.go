@@ -93,6 +93,9 @@ func (rd *reader) get(ctx context.Context, run *run, c call) (status.Run, error)
 	if c.Request.Tail {
 		ends = run.ends()
 	}
+	if c.Request.Tail && withText {
+		v.PartCategories = run.rec.EmptiedParts
+	}
 	run.writeMu.Unlock()
 	v.KeptUntil = rd.keptUntil(run, c)
 	if err != nil || !withText {
@@ -102,7 +105,7 @@ func (rd *reader) get(ctx context.Context, run *run, c call) (status.Run, error)
 	switch {
 	case err != nil:
 	case c.Request.Tail:
-		v.Parts, v.Omitted, err = rd.tails(ctx, run, view, ends, pageBytes-len(rest))
+		err = rd.addTails(ctx, &v, run, view, ends, pageBytes-len(rest))
 	default:
 		v.Parts, v.More, err = rd.page(ctx, run, view, 0, pageBytes-len(rest))
 	}

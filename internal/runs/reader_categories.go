@@ -31,6 +31,7 @@ func (rd *reader) redact(ctx context.Context, r *run, c call, reply *status.Run)
 	if reply.Progress != nil && denied("progress") {
 		reply.Progress = nil
 	}
+	maps.DeleteFunc(reply.PartCategories, func(_ string, all []status.Category) bool { return slices.ContainsFunc(all, denied) })
 	if len(reply.Parts) == 0 {
 		return nil
 	}
@@ -42,6 +43,7 @@ func (rd *reader) redact(ctx context.Context, r *run, c call, reply *status.Run)
 		if all[name] == nil || slices.ContainsFunc(all[name], denied) {
 			delete(reply.Parts, name)
 			delete(reply.Omitted, name)
+			delete(reply.PartCategories, name)
 		}
 	}
 	return err

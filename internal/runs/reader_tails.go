@@ -3,6 +3,7 @@ package runs
 import (
 	"context"
 	"maps"
+	"math"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -10,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/text"
+	"github.com/statuswire/statuswire/status"
 )
 
 // Readers share the ends of up to cachedTails texts, until nobody has asked for tailCacheTime.
@@ -32,14 +34,12 @@ type sharedTails struct {
 	last  uint64
 }
 
-// tails returns the end of each part. ends may be nil. Every chunk is then read, because a short part can be
-// in any of them.
-func (rd *reader) tails(
-	ctx context.Context, r *run, view textView, ends *text.Ends, maxBytes int,
-) (parts map[string]string, omitted map[string]int, err error) {
+// addTails adds the end of each part to a reply. ends may be nil. Every chunk is then read, because a short
+// part can be in any of them.
+func (rd *reader) addTails(ctx context.Context, reply *status.Run, r *run, view textView, ends *text.Ends, maxBytes int) error {
 	shared := rd.sharedTailsOf(tailKey{r.Entry, view.generation})
 	if err := shared.lock.Acquire(ctx, 1); err != nil {
-		return nil, nil, err
+		return err
 	}
 	defer shared.lock.Release(1)
 	current := shared
@@ -47,10 +47,11 @@ func (rd *reader) tails(
 		current = &sharedTails{tails: text.NewTails(text.TailBytes)}
 	}
 	if err := rd.advance(ctx, r, view, ends, current); err != nil {
-		return nil, nil, err
+		return err
 	}
-	parts, omitted = current.tails.Parts(maxBytes)
-	return parts, omitted, nil
+	reply.Parts, reply.Omitted = current.tails.Parts(maxBytes)
+	reply.PartCategories = text.Parts(reply.PartCategories).With(current.tails.Categories(), math.MaxInt)
+	return nil
 }
 
 func (rd *reader) sharedTailsOf(key tailKey) *sharedTails {

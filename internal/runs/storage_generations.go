@@ -4,6 +4,7 @@ import (
 	"github.com/nats-io/nuid"
 
 	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/runs/text"
 )
 
@@ -14,13 +15,25 @@ import (
 // compactedIDs is how many ids a compaction keeps. It covers all deltas that can be in flight.
 const compactedIDs = maxInFlight
 
-// emptyText begins a generation without text. The caller must hold r.writeMu, have drained the
-// run, and store the record next.
-func (s *storage) emptyText(r *run) {
+// emptyText begins a generation without text, and notes the former parts in next. The caller must hold
+// r.writeMu, have drained the run, and store next.
+func (s *storage) emptyText(r *run, next *state.Record) error {
+	stored := text.Parts{}
+	if (r.unloaded || r.rec.State.Ended()) && r.chunkBytes > 0 { // r.text has no parts
+		err := s.store.Chunks(s.ctx, r.key(), r.generation, 0, func(c journal.StoredChunk) bool {
+			stored.AddChunk(c.Chunk)
+			return true
+		})
+		if err != nil {
+			return s.failOn(err)
+		}
+	}
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
+	next.EmptiedParts = r.rec.EmptiedParts.With(stored.With(r.text.Parts, s.opts.Parts), s.opts.Parts)
 	s.table.catalog.DropText(r.Entry)
 	r.content = content{text: text.New(nil), generation: nuid.Next()}
+	return nil
 }
 
 // removeText deletes the chunks of a generation that the stored record no longer names.

@@ -30,7 +30,9 @@ func (w *writer) commit(run *run, next state.Record, authorize permit) error {
 		if event.Kind == state.EventEnded {
 			next.KeepFor = w.opts.MaxAge
 		} else if !event.Resume {
-			w.storage.emptyText(run)
+			if err := w.storage.emptyText(run, &next); err != nil {
+				return err
+			}
 		}
 	}
 	if err := w.storage.commitRecord(run, &next, authorize); err != nil {

@@ -36,6 +36,8 @@ type transportClient interface {
 	subscribe(subscribeOptions) (code string)
 	// disconnect closes the connections without unsubscribing.
 	disconnect()
+	// cut is disconnect, and returns the events that the client had received but next had not returned.
+	cut() []clientEvent
 	// useToken replaces the token for later connections.
 	useToken(string)
 	// next returns the next status, or the end of a subscription or connection.
@@ -47,6 +49,7 @@ type subscribeOptions struct {
 	categories     []string // empty means all
 	minPriority    string
 	conflateMillis int
+	text, runs     string
 }
 
 // filter returns the options under the names that all transports use.
@@ -61,12 +64,24 @@ func (o subscribeOptions) filter() map[string]any {
 	return params
 }
 
-// clientEvent is a status or an error. Exactly one of text and code is set.
+// liveText returns the parameters text and runs.
+func (o subscribeOptions) liveText() url.Values {
+	params := url.Values{}
+	for name, value := range map[string]string{"text": o.text, "runs": o.runs} {
+		if value != "" {
+			params.Set(name, value)
+		}
+	}
+	return params
+}
+
+// clientEvent is a status, an error or a message of text=live. The last has the code "text" or "run".
 type clientEvent struct {
 	conversation string
 	text         string // status text
 	code         string // why a subscription or connection ended, or the name of an unexpected event
 	eventID      string // the resume position, where the client keeps it
+	payload      []byte // of a message of text=live
 }
 
 // connectionLost is the code of a connection that ended without a reason.
@@ -112,7 +127,20 @@ func (b *clientBase) disconnect() {
 	b.reset()
 }
 
+func (b *clientBase) cut() (received []clientEvent) {
+	b.cancel()
+	b.readers.Wait()
+	for len(b.events) > 0 {
+		received = append(received, b.next())
+	}
+	b.reset()
+	return received
+}
+
 func (b *clientBase) emit(e clientEvent) {
+	if b.ctx.Err() != nil {
+		return
+	}
 	select {
 	case b.events <- e:
 	case <-b.ctx.Done():
@@ -249,7 +277,11 @@ func (c *natsTransport) subscribe(o subscribeOptions) (code string) {
 	c.t.Helper()
 	var ops strings.Builder
 	if !c.socket.isOpen() {
-		if c.socket, code = c.dial("/" + c.query); code != "" {
+		query := c.query
+		if o.text != "" {
+			query = "?history=200&" + o.liveText().Encode()
+		}
+		if c.socket, code = c.dial("/" + query); code != "" {
 			return code
 		}
 		socket, replies := c.socket, make(chan string, 64)
@@ -291,7 +323,9 @@ func (c *natsTransport) read(socket *clientSocket, replies chan<- string) {
 		}
 		switch fields := strings.Fields(line); fields[0] {
 		case "PING":
-			socket.send("PONG\r\n")
+			if socket.isOpen() { // otherwise emit may have dropped what this would acknowledge
+				socket.send("PONG\r\n")
+			}
 		case "PONG":
 			replies <- ""
 		case "-ERR":
@@ -314,10 +348,15 @@ func (c *natsTransport) read(socket *clientSocket, replies chan<- string) {
 			if bytes.Contains(header, []byte("Status-Truncated")) {
 				c.emit(clientEvent{code: "gap"})
 			}
-			if fields[2] != "0" {
+			switch {
+			case bytes.Contains(header, []byte("Status-Text: live")):
+				c.emit(clientEvent{code: "text", payload: body})
+			case bytes.Contains(header, []byte("Status-Run: current")):
+				c.emit(clientEvent{code: "run", payload: body})
+			case fields[2] != "0":
 				c.emit(clientEvent{conversation: strings.Split(fields[1], ".")[1], text: statusText(body)})
-			} else if code := jsonErrorCode(body); code != "" {
-				replies <- code
+			case jsonErrorCode(body) != "":
+				replies <- jsonErrorCode(body)
 			}
 		}
 	}
@@ -328,7 +367,7 @@ type sseTransport struct{ *clientBase }
 
 func (c *sseTransport) subscribe(o subscribeOptions) (code string) {
 	c.t.Helper()
-	query := url.Values{}
+	query := o.liveText()
 	for name, value := range o.filter() {
 		query.Set(name, fmt.Sprint(value))
 	}
@@ -371,7 +410,7 @@ func (c *sseTransport) subscribe(o subscribeOptions) (code string) {
 			case e["event"] == "status":
 				c.emit(clientEvent{conversation: o.conversation, text: e.text(), eventID: e["id"]})
 			case e["event"] != "":
-				c.emit(clientEvent{code: e["event"]})
+				c.emit(clientEvent{conversation: o.conversation, code: e["event"], eventID: e["id"], payload: []byte(e["data"])})
 			}
 		}
 	})
@@ -422,6 +461,9 @@ func (c *phoenixTransport) subscribe(o subscribeOptions) (code string) {
 		return receiveFrom(c.t, c.replies)
 	}
 	params := o.filter()
+	for name, values := range o.liveText() {
+		params[name] = values[0]
+	}
 	if len(o.categories) > 0 {
 		params["categories"] = o.categories
 	}
@@ -470,7 +512,7 @@ func (c *phoenixTransport) read(socket *clientSocket, replies chan<- phoenixResp
 			c.emit(clientEvent{conversation: conversation, code: "access_ended"})
 		case "presence_state", "presence_diff":
 		default:
-			c.emit(clientEvent{code: event})
+			c.emit(clientEvent{conversation: conversation, code: event, eventID: body.EventID, payload: payload})
 		}
 	}
 }

@@ -55,6 +55,14 @@ var conformanceCases = []struct {
 		c.subscribe(c.tab(), subscribeOptions{conversation: id, minPriority: "highest"}, "bad_request")
 		c.subscribe(c.tab(), subscribeOptions{conversation: id, conflateMillis: 60_001}, "bad_request")
 	}},
+	{name: "an unknown value of text is refused", run: func(c *conformance) {
+		code := map[string]string{"nats": "bad_handshake", "sse": "bad_request", "phoenix": "bad_request"}[c.transport]
+		id := c.conversation()
+		c.subscribe(c.tab(), subscribeOptions{conversation: id, text: "whole"}, code)
+		c.subscribe(c.tab(), subscribeOptions{conversation: id, text: "live", runs: "all"}, code)
+	}},
+	{name: "with text=live, only the subscription's own text is loaded", run: testOnlyOwnTextIsLoaded},
+	{name: "with runs=live, a run arrives after each change", run: testRunArrivesAfterEachChange},
 	{name: "each conversation allows ten named categories, or a wildcard", only: "member", builtIn: true, run: func(c *conformance) {
 		eleven := strings.Fields("engine tool workflow progress error info a b c d e")
 		ids := c.conversations(2, eleven[6:]...)

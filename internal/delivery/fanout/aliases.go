@@ -14,6 +14,7 @@ type (
 	Batch        = topic.Batch
 	Encoder      = topic.Encoder
 	Subscription = topic.Subscription
+	Kind         = topic.Kind
 
 	Receiver      = topic.Receiver
 	BatchReceiver = topic.BatchReceiver
@@ -22,6 +23,7 @@ type (
 	Pacer         = topic.Pacer
 	GatedReceiver = topic.GatedReceiver
 	Gate          = topic.Gate
+	TextReceiver  = topic.TextReceiver
 
 	Filter           = filter.Filter
 	FilteredReceiver = topic.FilteredReceiver
@@ -31,6 +33,13 @@ type (
 	Page         = recovery.Page
 	StoredStatus = recovery.StoredStatus
 	StreamState  = recovery.StreamState
+)
+
+// The kinds of a Message.
+const (
+	KindStatus = topic.KindStatus
+	KindText   = topic.KindText
+	KindRun    = topic.KindRun
 )
 
 // MaxPacedBytes is the usual maximum sent between two calls of Pacer.Ready: 16 KiB of payload

@@ -134,9 +134,9 @@ func CloseDenied(reason string) CloseReason {
 // DeniedReason returns the reason of CloseDenied from its audit record, whose text depends on the transport.
 func DeniedReason(recorded string) string { return strings.TrimPrefix(recorded, deniedPrefix) }
 
-// CloseBadHistory denies a login because of the parameter history in its URL.
-func CloseBadHistory(maxStatuses int) CloseReason {
-	c := CloseDenied(fmt.Sprintf("history in the URL must be one number from 0 to %d, as in ?history=200", maxStatuses))
+// CloseBadQuery denies a login because of a parameter in its URL.
+func CloseBadQuery(reason string) CloseReason {
+	c := CloseDenied(reason)
 	c.ErrorCode = codeBadHandshake
 	c.Metric = metrics.RefusalProtocol
 	return c

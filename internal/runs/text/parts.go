@@ -1,6 +1,7 @@
 package text
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/statuswire/statuswire/status"
@@ -28,6 +29,18 @@ func (p Parts) AddChunk(c Chunk) {
 			p.add(name, AnyCategory)
 		}
 	}
+}
+
+// With returns the parts of both, without changing either. A part of later replaces one with the same name.
+// Above maxParts, only those of later remain.
+func (p Parts) With(later Parts, maxParts int) Parts {
+	all := Parts{}
+	maps.Copy(all, p)
+	maps.Copy(all, later)
+	if len(all) > maxParts {
+		return maps.Clone(later)
+	}
+	return all
 }
 
 // HasUnknown reports whether any part has AnyCategory.

@@ -13,16 +13,18 @@ type Tails struct {
 	maxBytes int
 	ends     map[string][]byte
 	sizes    map[string]int // of the whole parts
+	parts    Parts
 }
 
 // NewTails returns a collector that keeps maxBytes of each part.
 func NewTails(maxBytes int) *Tails {
-	return &Tails{max(maxBytes, 0), map[string][]byte{}, map[string]int{}}
+	return &Tails{max(maxBytes, 0), map[string][]byte{}, map[string]int{}, Parts{}}
 }
 
 // Add takes the next chunk.
 func (t *Tails) Add(c Chunk) {
 	keep := t.maxBytes + utf8.UTFMax // Parts never reaches a split character
+	t.parts.AddChunk(c)
 	for name, text := range c.Parts {
 		if c.replaces(name) {
 			t.ends[name] = nil
@@ -33,6 +35,9 @@ func (t *Tails) Add(c Chunk) {
 		t.ends[name] = end[max(len(end)-keep, 0):]
 	}
 }
+
+// Categories returns the categories of the chunks that the ends are from.
+func (t *Tails) Categories() Parts { return maps.Clone(t.parts) }
 
 // Parts returns the ends, and how many bytes precede those that are cut. Short parts stay whole, and
 // the long ones share the rest equally. Together they take at most maxBytes as JSON.

@@ -5,6 +5,9 @@ import (
 	"iter"
 	"maps"
 	"slices"
+
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/status"
 )
 
 // Text is the state of a run's parts. It holds the text itself only until that is saved.
@@ -39,15 +42,28 @@ func New(progress json.RawMessage) Text {
 
 // partState describes a part's current text.
 type partState struct {
-	size int
-	half rune // see Delta.Half
+	size         int
+	half         rune // see Delta.Half
+	replacements int  // see runop.TextPosition
 }
 
 func (s partState) after(d *Delta) partState {
 	if d.Replace {
 		s.size = 0
+		s.replacements++
 	}
-	return partState{s.size + len(d.Text), d.Half}
+	return partState{s.size + len(d.Text), d.Half, s.replacements}
+}
+
+// PositionOf returns where a delta with a Part will be if those that are reserved are all stored.
+func (t *Text) PositionOf(d *Delta, attempt status.Attempt) runop.TextPosition {
+	part := t.planned[d.Part].after(d)
+	return runop.TextPosition{
+		Offset:       part.size - len(d.Text),
+		Attempt:      attempt,
+		Replacements: part.replacements,
+		IsFirst:      attempt == 1 && len(t.planned) == 0 && !d.Replace,
+	}
 }
 
 func (t *Text) plan(part string, s partState) {

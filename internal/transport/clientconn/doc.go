@@ -19,7 +19,7 @@
 //
 //  1. Credential.regrantLock
 //  2. Topic.order
-//  3. catchUp.mu or gateBuffer.mu, then filterStage.mu, then filteredCopy.mu
+//  3. catchUp.mu or gateBuffer.mu, then filterStage.mu, then filteredCopy.mu, then textStage.mu
 //  4. Access.mu, Hub.mu, Session.mu
 //  5. Credential.mu, Topic.mu, the lock of the fan-out's upstream set, Relay.mu, reviews.mu,
 //     Registry.mu, the checkpoints' Store.mu

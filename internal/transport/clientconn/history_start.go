@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/livetext"
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 	"github.com/statuswire/statuswire/status"
@@ -71,6 +72,10 @@ func (s *Session) historyOf(sub *Subscription) recovery.Rewind {
 	}
 	rewind := recovery.Rewind{Statuses: s.history.statuses, MinPriority: sub.Filter().MinPriority, WithoutDeltas: !s.history.withDeltas}
 	rewind.Scope = s.RunScope()
+	if _, only, err := status.ParseSubject(sub.subject); err == nil && sub.text != livetext.Off {
+		rewind.Categories = []status.Category{only} // its upstream has all
+		return rewind
+	}
 	if !sub.Filtered() {
 		return rewind
 	}

@@ -98,7 +98,7 @@ func (s *Session) SubscribeAfter(sub *Subscription, to fanout.Receiver, from str
 			return s.subscribeUpstream(sub, to)
 		}
 		s.chooseFilter(sub, fanout.Filter{})
-		if sub.upstream, resumed, err = s.hub.deps.Fanout.SubscribeFromCache(s.ctx, sub.subject, sub.sid, to, from); resumed {
+		if sub.upstream, resumed, err = s.hub.deps.Fanout.SubscribeFromCache(s.ctx, sub.upstreamSubject(), sub.sid, to, from); resumed {
 			s.hub.resumed.Add(1)
 		}
 		return false, err
@@ -129,9 +129,9 @@ func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (repl
 	}
 	replays = withHistory && s.history.statuses > 0
 	if replays {
-		sub.upstream, err = f.SubscribeRewound(s.ctx, sub.subject, sub.sid, to, nil, s.historyOf(sub))
+		sub.upstream, err = f.SubscribeRewound(s.ctx, sub.upstreamSubject(), sub.sid, to, nil, s.historyOf(sub))
 	} else {
-		sub.upstream, err = f.Subscribe(s.ctx, sub.subject, sub.queue, sub.sid, to)
+		sub.upstream, err = f.Subscribe(s.ctx, sub.upstreamSubject(), sub.queue, sub.sid, to)
 	}
 	if err != nil {
 		return false, err
@@ -172,7 +172,7 @@ func (s *Session) resume(sub *Subscription, to fanout.Receiver, from checkpoint.
 	s.chooseFilter(sub, from.Filter)
 	sub.atHistoryStart.Store(from.AtHistoryStart)
 	s.setStart(sub, from.Place, sub.AtHistoryStart())
-	sub.upstream, err = s.hub.deps.Fanout.SubscribeRewound(s.ctx, sub.subject, sub.sid, to, &from.Place, s.historyOf(sub))
+	sub.upstream, err = s.hub.deps.Fanout.SubscribeRewound(s.ctx, sub.upstreamSubject(), sub.sid, to, &from.Place, s.historyOf(sub))
 	if err != nil {
 		s.resumption.holder.Leave(sub.subject, from)
 		return err

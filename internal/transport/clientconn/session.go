@@ -57,6 +57,7 @@ type Session struct {
 	subsByConversation map[status.ConversationID]int // subscription counts, for presence
 	away               []status.ConversationID       // subscribed, but not present; see SetAway
 	filters            *filters                      // nil until SetFilter
+	runLoads           chan struct{}                 // see runLoadSlots
 	resumption         *resumption                   // set at login; nil unless resumable
 
 	// Set at login, before any subscription exists.

@@ -9,6 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/latest"
+	"github.com/statuswire/statuswire/internal/delivery/livetext"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
@@ -47,7 +48,8 @@ type Subscription struct {
 	ended        bool // ended by the fan-out
 	startUnacked bool // atHistoryStart, as of position
 
-	changeCounted bool // see SetChangeCounted
+	changeCounted bool            // see SetChangeCounted
+	text          livetext.Option // see EnableLiveText
 
 	atHistoryStart atomic.Bool // the next status gets headerHistory
 }

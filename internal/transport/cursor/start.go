@@ -14,6 +14,8 @@ type Request struct {
 	After    ID   // the last event that the client has
 	Resumed  bool // After is set
 	Snapshot bool // start with each category's last status; ignored if Resumed
+	// ReplaysSnapshot lets the fan-out deliver the snapshot, as text=live needs: a last status may be a delta.
+	ReplaysSnapshot bool
 }
 
 // After returns the request that resumes after a position.
@@ -47,7 +49,7 @@ func Begin(b *clientconn.Session, c status.ConversationID, r Request) (Start, er
 	case r.Snapshot:
 		snap, err := readSnapshot(b, c)
 		before := snap.startPosition(c)
-		if len(snap.LeftOut) > 0 { // too large for one reply: replay it instead
+		if r.ReplaysSnapshot || len(snap.LeftOut) > 0 { // what was too large for one reply is replayed too
 			return Start{position: &before}, err
 		}
 		return Start{snapshot: snap, beforeSnapshot: &before, position: &streampos.Position{Epoch: snap.Epoch, After: snap.UpTo}}, err

@@ -8,7 +8,6 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
-	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -46,8 +45,8 @@ func (s *Socket) doConnect(raw []byte) error {
 	if err := json.Unmarshal(raw, &opts); err != nil {
 		return clienterr.End(clienterr.CloseDenied("CONNECT is not valid JSON"))
 	}
-	if s.hasBadHistory {
-		return clienterr.End(clienterr.CloseBadHistory(streampos.MaxHistoryStatuses))
+	if s.queryProblem != "" {
+		return clienterr.End(clienterr.CloseBadQuery(s.queryProblem))
 	}
 	if opts.AuthToken == "" {
 		opts.AuthToken = opts.Pass

@@ -15,6 +15,7 @@ type receiver struct {
 func (s *Socket) newReceiver(subject, queue, sid string) *receiver {
 	r := &receiver{variant: s.variant}
 	r.Init(&s.Session, subject, queue, sid)
+	r.EnableLiveText(s.text)
 	return r
 }
 
@@ -72,4 +73,5 @@ var (
 	_ fanout.GatedReceiver    = (*receiver)(nil)
 	_ fanout.Pacer            = (*receiver)(nil)
 	_ fanout.QueueReceiver    = (*receiver)(nil)
+	_ fanout.TextReceiver     = (*receiver)(nil)
 )

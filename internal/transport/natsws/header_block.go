@@ -7,19 +7,21 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/runscope"
 )
 
 // appendDeliveredHeader appends the header block of a fan-out message, sorted by name, or
 // nothing if no header remains. It omits the stream, subject and timestamp, which the client
-// can get from the message itself. That saves 90 of 155 bytes. Only the server needs the mark of a step.
+// can get from the message itself. That saves 90 of 155 bytes. Only the server needs the mark of a step,
+// and the position of a delta.
 func appendDeliveredHeader(dst []byte, h natsproto.Header) []byte {
 	type field struct{ name, value []byte }
 	var buf [12]field
 	fields := buf[:0]
 	for name, value := range h.All() {
 		switch string(name) {
-		case "Nats-Stream", "Nats-Subject", "Nats-Time-Stamp", runscope.HeaderParent:
+		case "Nats-Stream", "Nats-Subject", "Nats-Time-Stamp", runscope.HeaderParent, runop.HeaderTextPosition:
 		default:
 			fields = append(fields, field{name, value})
 		}

@@ -1,11 +1,13 @@
 package natsws
 
 import (
+	"fmt"
 	"net/url"
 	"strconv"
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/livetext"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -17,6 +19,10 @@ func (s *Socket) ApplyQuery(rawQuery string) {
 		return
 	}
 	query, _ := url.ParseQuery(rawQuery) // other parameters are not ours, and may be malformed
+	var err error
+	if s.text, err = livetext.ParseOption(query.Get("text"), query.Get("runs")); err != nil {
+		s.queryProblem = "in the URL, " + err.Error()
+	}
 	values := query["history"]
 	if len(values) == 0 {
 		return
@@ -24,11 +30,12 @@ func (s *Socket) ApplyQuery(rawQuery string) {
 	statuses, err := strconv.Atoi(strings.TrimSpace(values[0]))
 	inRange := statuses >= 0 && statuses <= streampos.MaxHistoryStatuses
 	if err != nil || !inRange || len(values) > 1 {
-		s.hasBadHistory = true
+		s.queryProblem = fmt.Sprintf("history in the URL must be one number from 0 to %d, as in ?history=200", streampos.MaxHistoryStatuses)
 		return
 	}
 	withDeltas, err := strconv.ParseBool(query.Get("deltas"))
-	s.EnableHistory(statuses, withDeltas || err != nil) // any other value may be the application's own
+	withDeltas = withDeltas || err != nil // any other value may be the application's own
+	s.EnableHistory(statuses, withDeltas && s.text == livetext.Off)
 }
 
 // historyReceiver is the receiver of a socket that has asked for the history.

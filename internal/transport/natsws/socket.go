@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/delivery/livetext"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
@@ -118,9 +119,10 @@ type Socket struct {
 	keepsEpoch                      bool // the client would take a new epoch for a reset
 
 	// Used only by the socket's goroutine.
-	hasBadHistory bool // the URL has an invalid value for history
-	connected     bool // set by CONNECT
-	ws            websocket.Conn
+	text         livetext.Option
+	queryProblem string // why the URL is invalid, if it is
+	connected    bool   // set by CONNECT
+	ws           websocket.Conn
 }
 
 // NewSocket creates a socket for conn. in is the reader that read the upgrade request. cookie

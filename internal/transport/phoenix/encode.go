@@ -102,7 +102,24 @@ func encodeStatus(dst []byte, m *fanout.Message, joinRef string, variant uint8) 
 }
 
 func encodeStatusBody(_ []byte, m *fanout.Message, _ string, variant uint8) []byte {
-	return format(variant).status(storedOf(m), false)
+	f := format(variant)
+	c, _ := status.ConversationOf(m.Subject)
+	switch m.Kind {
+	case fanout.KindText:
+		return f.body(c, "text", withEventID(m))
+	case fanout.KindRun:
+		return f.body(c, "run", m.Data)
+	}
+	return f.status(storedOf(m), false)
+}
+
+// withEventID returns the payload of a text message, with an id if it stands for a delta.
+func withEventID(m *fanout.Message) []byte {
+	if m.Sequence == 0 {
+		return m.Data
+	}
+	id := marshal(string(cursor.Of(m).Append(nil)))
+	return slices.Concat([]byte(`{"event_id":`), id, []byte(","), m.Data[1:])
 }
 
 func storedOf(m *fanout.Message) cursor.Stored {

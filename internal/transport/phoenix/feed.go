@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/livetext"
 	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
@@ -32,6 +33,8 @@ type statusFeed struct {
 
 	channel *channel
 	filter  fanout.Filter
+	text    livetext.Option
+	source  livetext.Source
 	gate    fanout.Gate
 	start   cursor.Start // cleared by flush
 	up      *fanout.Subscription
@@ -88,7 +91,7 @@ func (f *statusFeed) freeze() {
 
 func (f *statusFeed) recordWrittenLocked(m *fanout.Message) {
 	for _, c := range f.categories {
-		if c.sub.Subject() == m.Subject {
+		if c.sub.Subject() == m.Subject && m.Sequence > 0 {
 			c.epoch = m.Epoch
 			c.sequence = m.Sequence
 			return
@@ -195,7 +198,7 @@ func (f *statusFeed) deliverLocked(m *fanout.Message) {
 		f.skipLocked(m)
 		return
 	}
-	if f.atStart && len(f.start.Snapshot(f.wantsLocked, f.filter)) == 0 {
+	if f.atStart && m.Kind == fanout.KindStatus && len(f.start.Snapshot(f.wantsLocked, f.filter)) == 0 {
 		f.noteMarkedLocked(storedOf(m))
 		frames := f.format.gapBefore(m).append(nil, f.joinRef)
 		f.writeLocked(delivery{to: sub, frames: f.format.status(storedOf(m), true).append(frames, f.joinRef)})
@@ -263,6 +266,16 @@ func (f *statusFeed) writeRunLocked(r *fanout.Batch) bool {
 		}
 	}
 	return true
+}
+
+// LiveText implements fanout.TextReceiver.
+func (f *statusFeed) LiveText() (livetext.Option, livetext.Source) { return f.text, f.source }
+
+// Wants implements fanout.TextReceiver.
+func (f *statusFeed) Wants(m *fanout.Message) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.receiverLocked(m) != nil
 }
 
 // Gate implements fanout.GatedReceiver.
@@ -343,4 +356,5 @@ var (
 	_ fanout.GapReceiver      = (*statusFeed)(nil)
 	_ fanout.GatedReceiver    = (*statusFeed)(nil)
 	_ fanout.Pacer            = (*statusFeed)(nil)
+	_ fanout.TextReceiver     = (*statusFeed)(nil)
 )

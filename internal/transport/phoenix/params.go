@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/livetext"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/transport/cursor"
 	"github.com/statuswire/statuswire/status"
@@ -15,6 +16,7 @@ type joinParams struct {
 	categories []status.Category
 	from       cursor.Request
 	filter     fanout.Filter
+	text       livetext.Option
 	extended   bool // an extension param was given, so replies include extension fields
 }
 
@@ -22,12 +24,12 @@ func parseJoinParams(payload []byte) (joinParams, *failure) {
 	if string(payload) == "null" {
 		return joinParams{}, nil
 	}
-	fields, err := strictjson.Select(payload, "categories", "last_event_id", "snapshot", "min_priority", "conflate_ms")
+	fields, err := strictjson.Select(payload, "categories", "last_event_id", "snapshot", "min_priority", "conflate_ms", "text", "runs")
 	if err != nil {
 		return joinParams{}, invalidPayload("the params must be a JSON object")
 	}
 	p := joinParams{extended: fields["categories"] != nil || fields["last_event_id"] != nil || fields["snapshot"] != nil}
-	var id, minPriority string
+	var id, minPriority, text, runs string
 	var conflateMillis int64
 	for _, param := range []struct {
 		name, want string
@@ -37,6 +39,7 @@ func parseJoinParams(payload []byte) (joinParams, *failure) {
 		{"snapshot", "true or false", &p.from.Snapshot},
 		{"min_priority", "a string", &minPriority},
 		{"conflate_ms", "a whole number", &conflateMillis},
+		{"text", "a string", &text},
 	} {
 		if raw := fields[param.name]; raw != nil && json.Unmarshal(raw, param.into) != nil {
 			return joinParams{}, invalidPayload("%s must be %s", param.name, param.want)
@@ -45,6 +48,11 @@ func parseJoinParams(payload []byte) (joinParams, *failure) {
 	if p.filter, err = fanout.ParseFilter(minPriority, conflateMillis); err != nil {
 		return joinParams{}, invalidPayload("%v", err)
 	}
+	_ = json.Unmarshal(fields["runs"], &runs) // any other value is the application's own
+	if p.text, err = livetext.ParseOption(text, runs); err != nil {
+		return joinParams{}, invalidPayload("%v", err)
+	}
+	p.from.ReplaysSnapshot = p.text != livetext.Off
 	p.from.After, p.from.Resumed = cursor.Parse(id)
 	if id != "" && !p.from.Resumed {
 		return joinParams{}, invalidPayload("last_event_id %s is not an event id: use the event_id of a status_update", status.Quote(id))

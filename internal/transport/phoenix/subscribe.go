@@ -78,6 +78,8 @@ func (ch *channel) connect(a *subscribeOp) *failure {
 	}
 	f := &statusFeed{channel: ch, out: s.Outbox(), format: s.format, joinRef: ch.pushRef(), filter: ch.params.filter, categories: a.added, buffering: true}
 	f.atStart = !ch.params.from.Resumed || ch.owesMark
+	f.text = ch.params.text
+	f.source = a.added[0].sub.RunSource()
 	f.gate = a.added[0].sub.Gate()
 	if a.holdsFeed {
 		f.released = make(chan struct{})

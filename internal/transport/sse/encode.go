@@ -20,13 +20,20 @@ import (
 // A truncated event precedes it if retention has removed earlier statuses.
 func encodeEvent(dst []byte, m *fanout.Message, _ string, variant uint8) []byte {
 	dst = slices.Grow(dst, len(m.Data)+168)
-	return framing(variant).frame(appendStatus(appendTruncated(dst, m), cursor.Of(m), m.Data), len(dst))
+	b := appendTruncated(dst, m)
+	if m.Kind == fanout.KindStatus || m.Sequence > 0 {
+		b = appendID(b, cursor.Of(m))
+	}
+	return framing(variant).frame(appendEvent(b, eventNames[m.Kind], strictjson.OneLine(m.Data)), len(dst))
 }
 
+var eventNames = [...]string{fanout.KindStatus: "status", fanout.KindText: "text", fanout.KindRun: "run"}
+
 func appendStatus(b []byte, id cursor.ID, data []byte) []byte {
-	b = id.Append(append(b, "id: "...))
-	return appendEvent(append(b, '\n'), "status", strictjson.OneLine(data))
+	return appendEvent(appendID(b, id), eventNames[fanout.KindStatus], strictjson.OneLine(data))
 }
+
+func appendID(b []byte, id cursor.ID) []byte { return append(id.Append(append(b, "id: "...)), '\n') }
 
 // encodeTruncated encodes only the truncated event, for a stream that skips the status.
 func encodeTruncated(dst []byte, m *fanout.Message, _ string, variant uint8) []byte {

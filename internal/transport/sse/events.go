@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/livetext"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
@@ -74,7 +75,7 @@ func (e *events) open(s *Stream) error {
 
 // subject returns the subject to subscribe to upstream.
 func (e *events) subject() string {
-	if len(e.subs) == 1 {
+	if len(e.subs) == 1 && e.query.text == livetext.Off { // that option needs the events of runs
 		return e.subs[0].Subject() // a single subject is already in stream order
 	}
 	return status.ConversationSubjects(e.conversation)
@@ -176,6 +177,14 @@ func (e *events) Deliver(m *fanout.Message, _ *fanout.Subscription) {
 	sub.Write(m, "", uint8(e.framing), encodeEvent)
 }
 
+// LiveText implements fanout.TextReceiver.
+func (e *events) LiveText() (livetext.Option, livetext.Source) {
+	return e.query.text, e.subs[0].RunSource()
+}
+
+// Wants implements fanout.TextReceiver.
+func (e *events) Wants(m *fanout.Message) bool { return e.wants(m.Subject) }
+
 // Gate implements fanout.GatedReceiver. The stream's subscriptions share one.
 func (e *events) Gate() fanout.Gate { return e.subs[0].Gate() }
 
@@ -229,4 +238,5 @@ var (
 	_ fanout.BatchReceiver    = (*events)(nil)
 	_ fanout.FilteredReceiver = (*events)(nil)
 	_ fanout.Pacer            = (*events)(nil)
+	_ fanout.TextReceiver     = (*events)(nil)
 )

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/livetext"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/cursor"
 	"github.com/statuswire/statuswire/status"
@@ -33,6 +34,7 @@ type eventsQuery struct {
 	position   bool // send the opening id as an event
 	heartbeat  bool // send heartbeats as events
 	filter     fanout.Filter
+	text       livetext.Option
 }
 
 // lastEventID is the header in which a reconnecting EventSource sends the id of its last event
@@ -43,7 +45,7 @@ const lastEventID = "Last-Event-ID"
 // lastEventId parameter, which polyfills add when they reconnect. That in turn overrides
 // last_event_id, which a page sets when it creates an EventSource.
 func parseEventsQuery(r *http.Request) (eventsQuery, error) {
-	q, err := httpapi.ParseQuery(r.URL.RawQuery, "categories", "last_event_id", "snapshot", "lastEventId", "position", "min_priority", "conflate_ms", "heartbeat")
+	q, err := httpapi.ParseQuery(r.URL.RawQuery, "categories", "last_event_id", "snapshot", "lastEventId", "position", "min_priority", "conflate_ms", "heartbeat", "text", "runs")
 	if err != nil {
 		return eventsQuery{}, err
 	}
@@ -57,6 +59,10 @@ func parseEventsQuery(r *http.Request) (eventsQuery, error) {
 	if err := cmp.Or(errs[:]...); err != nil {
 		return eventsQuery{}, err
 	}
+	if e.text, err = livetext.ParseOption(q["text"], q["runs"]); err != nil {
+		return eventsQuery{}, status.ErrBadRequest.Withf("parameter %v", err)
+	}
+	e.from.ReplaysSnapshot = e.text != livetext.Off
 	name := "header " + lastEventID
 	id := r.Header.Get(lastEventID)
 	for _, parameter := range []string{"lastEventId", "last_event_id"} {

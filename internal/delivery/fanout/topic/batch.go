@@ -8,6 +8,7 @@ type Batch struct {
 	Messages []*Message
 
 	encoded []encodedFrame
+	text    *Batch // see asText
 }
 
 // BatchReceiver is a Receiver that accepts several messages at once. Single messages still

@@ -136,7 +136,7 @@ func (c *catchUp) deliverCachedLocked(state recovery.StreamState, allOrNothing b
 	t.shared.Counters.FromCache.Add(uint64(n))
 	if !more {
 		c.upTo = max(c.upTo, t.tracker.After())
-		c.reportGapLocked()
+		c.reportEndLocked()
 		c.phase = following
 		c.tryGoLiveLocked()
 	}

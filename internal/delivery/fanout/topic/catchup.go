@@ -91,6 +91,9 @@ func (t *Topic) AddAfter(s *Subscription, pos streampos.Position, start Start) (
 	if pos.Highest() > 0 { // otherwise nothing precedes it
 		c.rewind = start.Rewind
 	}
+	if s.text != nil {
+		s.text.hasHistory = start.Rewind.Statuses > 0
+	}
 	s.catchUp.Store(c)
 	added, served := c.join(start.Resumes)
 	switch {
@@ -196,7 +199,9 @@ func (c *catchUp) deliverLocked(ms ...*Message) {
 		c.truncated = 0
 	}
 	if f := c.sub.filter.Load(); f != nil {
-		f.process(ms...)
+		if len(ms) == 1 || !f.passWhole(&Batch{Messages: ms}) {
+			f.process(ms...)
+		}
 	} else if len(ms) > 1 && c.batchReceiver != nil {
 		c.batchReceiver.DeliverBatch(&Batch{Messages: ms}, c.sub)
 	} else {

@@ -13,7 +13,8 @@
 // that it missed, it is served from there (cache_replay.go). Otherwise a catchUp reads the
 // stream for it (replay.go) and buffers live messages until it has caught up (catchup.go).
 // A receiver can also begin with the last statuses before its position (rewind.go). A receiver whose
-// access must be confirmed first waits behind a gate (gate.go).
+// access must be confirmed first waits behind a gate (gate.go). One that has asked for text=live gets the
+// text of runs in place of their deltas (text.go).
 //
 // Delivery never blocks: a Receiver must handle a slow client itself. The topic's Upstream owns
 // the NATS subscription and decides when to check for lost messages.

@@ -37,17 +37,17 @@ func (s *Subscription) SetFilter(f filter.Filter) {
 		current.set(f)
 		return
 	}
-	if s.installFilter(f, nil) { // a subscription with a scope has had its stage from the start
+	to, ok := s.receiver.(FilteredReceiver)
+	if ok && s.installFilter(to, f, nil) { // a subscription with a scope or with text has had its stage from the start
 		s.topic.mu.Lock()
 		s.topic.snapshot = nil
 		s.topic.mu.Unlock()
 	}
 }
 
-func (s *Subscription) installFilter(f filter.Filter, scope *runscope.Scope) bool {
-	to, ok := s.receiver.(FilteredReceiver)
-	skipsNothing := f == (filter.Filter{}) && scope == nil
-	if !ok || skipsNothing || s.Queue != "" || !status.CarriesStatuses(s.Subject) {
+func (s *Subscription) installFilter(to FilteredReceiver, f filter.Filter, scope *runscope.Scope) bool {
+	changesNothing := f == (filter.Filter{}) && scope == nil && s.text == nil
+	if changesNothing || s.Queue != "" || !status.CarriesStatuses(s.Subject) {
 		return false
 	}
 	s.filter.Store(&filterStage{sub: s, receiver: to, scope: scope, filter: f})
@@ -61,7 +61,7 @@ func (s *Subscription) installFilter(f filter.Filter, scope *runscope.Scope) boo
 // statuses, statuses that report a gap, and the deltas and events of runs are never held, so
 // they can overtake held statuses of other subjects.
 //
-// Lock order: topic.order, catchUp.mu, mu, filteredCopy.mu.
+// Lock order: topic.order, catchUp.mu, mu, filteredCopy.mu, textStage.mu.
 type filterStage struct {
 	sub      *Subscription
 	receiver FilteredReceiver
@@ -119,12 +119,31 @@ func (m *Message) withPosition(p streampos.Position) *Message {
 // Deliver implements Receiver.
 func (f *filterStage) Deliver(m *Message, _ *Subscription) { f.process(m) }
 
-// DeliverBatch implements BatchReceiver. It processes live statuses one at a time, so that the
+// DeliverBatch implements BatchReceiver. It filters live statuses one at a time, so that the
 // result does not depend on how they were batched.
 func (f *filterStage) DeliverBatch(r *Batch, _ *Subscription) {
+	if f.passWhole(r) {
+		return
+	}
 	for _, m := range r.Messages {
 		f.process(m)
 	}
+}
+
+// passWhole delivers a batch as it is if the stage skips nothing, and reports whether it did.
+func (f *filterStage) passWhole(r *Batch) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	to, takesBatches := f.receiver.(BatchReceiver)
+	if !takesBatches || !f.skipsNothingLocked() {
+		return false
+	}
+	to.DeliverBatch(r, f.sub)
+	return true
+}
+
+func (f *filterStage) skipsNothingLocked() bool {
+	return f.filter == (filter.Filter{}) && f.scope == nil
 }
 
 // Ended implements Receiver.
@@ -144,7 +163,7 @@ func (f *filterStage) process(ms ...*Message) {
 }
 
 func (f *filterStage) processLocked(m *Message) {
-	if f.filter == (filter.Filter{}) && f.scope == nil {
+	if f.skipsNothingLocked() {
 		f.receiver.Deliver(m, f.sub)
 		return
 	}
@@ -183,7 +202,7 @@ func (f *filterStage) conflateLocked(c *filteredCopy, priority status.Priority) 
 	f.newest = *m.fixedPosition
 	f.arrived[m.Subject] = m.Sequence
 
-	if isRunUpdate || priority == status.PriorityUrgent || strings.HasSuffix(m.Subject, ".error") || m.Header.Value(status.HeaderTruncated) != nil {
+	if isRunUpdate || priority == status.PriorityUrgent || strings.HasSuffix(m.Subject, ".error") || m.hasGap() {
 		f.overtaken = f.overtaken || len(f.held) > 0
 		f.sendLocked(c)
 		if len(f.held) == 0 {
@@ -251,7 +270,7 @@ func (f *filterStage) startIntervalLocked() {
 		return
 	}
 	wait := f.filter.Conflate
-	if p, ok := f.receiver.(Pacer); ok && !p.HasRoom() {
+	if p, ok := f.sub.receiver.(Pacer); ok && !p.HasRoom() {
 		wait = backpressureRetry
 	} else {
 		f.flushLocked()

@@ -57,6 +57,9 @@ func gateOf(r Receiver) Gate {
 
 // installGate prepares a subscription that is joining its topic.
 func (s *Subscription) installGate() {
+	if s.text != nil {
+		s.text.ctx, s.text.stop = context.WithCancel(s.topic.shared.Context)
+	}
 	if s.gate != nil && !s.topic.IsResumable() {
 		s.gateBuffer = newGateBuffer(s)
 	}

@@ -4,7 +4,13 @@ package topic
 func (t *Topic) Add(s *Subscription) bool {
 	s.topic = t
 	s.start, s.hasStart = t.Position() // read before the first message can arrive
-	return t.add(s)
+	if !t.add(s) {
+		return false
+	}
+	if s.text != nil {
+		s.text.caughtUp(false)
+	}
+	return true
 }
 
 // Recipient stores a subscription next to its receiver, so that delivering to thousands of

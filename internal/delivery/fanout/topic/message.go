@@ -35,6 +35,7 @@ type Message struct {
 	Replayed bool
 	// Private is true if the topic has one receiver, so that Encoded would save nothing.
 	Private bool
+	Kind    Kind
 
 	packed         bool   // Header and Data share one allocation of exactly their size
 	isPrevAssumed  bool   // prev is only the highest sequence that may be missing
@@ -46,6 +47,7 @@ type Message struct {
 	encoded        []encodedFrame
 	encodedBuf     [1]encodedFrame     // initial storage for encoded, which rarely needs more
 	filtered       *filteredCopy       // created for the first receiver with a filter
+	text           *textForms          // created for the first receiver with text=live
 	fixedPosition  *streampos.Position // if set, the result of Place
 	declined       int                 // number of receivers that called Decline
 }
@@ -169,22 +171,28 @@ func convertStored(st recovery.StoredStatus, prev uint64, hasPrev bool) *Message
 	return m
 }
 
-// privateCopy returns a copy of m for a single receiver. It shares the header and data, but not
-// the cached encodings.
-func (m *Message) privateCopy() *Message {
+// withoutEncodings returns a copy of m that shares the header and data, but nothing that was derived from them.
+func (m *Message) withoutEncodings() *Message {
 	c := *m
 	c.encoded = nil
 	c.encodedBuf = [1]encodedFrame{}
 	c.subjectState = nil
 	c.filtered = nil
+	c.text = nil
 	c.declined = 0
+	return &c
+}
+
+// privateCopy returns a copy of m for a single receiver, which stays valid after the topic has moved on.
+func (m *Message) privateCopy() *Message {
+	c := m.withoutEncodings()
 	if m.tracker != nil {
 		before := m.positionBefore()
 		c.tracker = nil
 		c.earlierInBatch = nil
 		c.basePosition = &before
 	}
-	return &c
+	return c
 }
 
 // Place returns the position of a receiver that has just received m. It tracks subjects

@@ -216,7 +216,7 @@ func (c *catchUp) finish() (bool, error) {
 		return false, nil
 	}
 	c.deliverBufferedLocked(len(c.buffered))
-	c.reportGapLocked()
+	c.reportEndLocked()
 	c.phase = following
 	c.buffered = nil
 	if c.tryGoLiveLocked() {
@@ -226,9 +226,12 @@ func (c *catchUp) finish() (bool, error) {
 	return true, nil
 }
 
-// reportGapLocked reports a truncation that no status has carried, if the receiver is a
-// GapReceiver.
-func (c *catchUp) reportGapLocked() {
+// reportEndLocked is called at the end of the replay. It reports a truncation that no status has carried,
+// if the receiver is a GapReceiver.
+func (c *catchUp) reportEndLocked() {
+	if c.sub.text != nil {
+		c.sub.text.caughtUp(c.truncated != 0)
+	}
 	if to, ok := c.receiver.(GapReceiver); ok && c.truncated != 0 && !c.ended.Load() {
 		to.Gap(c.truncated)
 		c.truncated = 0

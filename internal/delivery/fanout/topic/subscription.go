@@ -19,6 +19,7 @@ type Subscription struct {
 	hasStart   bool
 	catchUp    atomic.Pointer[catchUp]     // replaces the receiver until it is live; then nil
 	filter     atomic.Pointer[filterStage] // nil until a filter is set
+	text       *textStage                  // nil without text=live
 	gate       Gate                        // may be nil
 	gateBuffer *gateBuffer                 // nil without a gate, and for a resumable topic
 	hasOlder   atomic.Bool
@@ -32,7 +33,7 @@ type Subscription struct {
 func NewSubscription(subject, queue, sid string, r Receiver) *Subscription {
 	s := &Subscription{Subject: subject, Queue: queue, SID: sid, receiver: r, gate: gateOf(r)}
 	if filtered, ok := r.(FilteredReceiver); ok {
-		s.installFilter(filtered.Filter(), filtered.Scope())
+		s.installFilter(s.installText(filtered), filtered.Filter(), filtered.Scope())
 	}
 	return s
 }
@@ -63,7 +64,12 @@ func (s *Subscription) Place() (p streampos.Position, ok bool) {
 	}
 	if f := s.filter.Load(); f != nil && ok {
 		if held := f.heldFrom.Load(); held != nil {
-			return *held, true
+			p = *held
+		}
+	}
+	if s.text != nil {
+		if current := s.text.loading.Load(); current != nil {
+			return current.position, ok && !current.isOpening
 		}
 	}
 	return p, ok
@@ -91,9 +97,17 @@ func (s *Subscription) WhenCaughtUp(f func()) {
 }
 
 // Settle waits until s has received every message that the stream had republished before the
-// call, including those buffered for catch-up or conflation. An error means that the outcome is
+// call, including those that wait for a catch-up, conflation or a load. An error means that the outcome is
 // unknown.
 func (s *Subscription) Settle(ctx context.Context) error {
+	if err := s.settleFilter(ctx); err != nil || s.text == nil {
+		return err
+	}
+	return s.text.awaitLoads(ctx)
+}
+
+// settleFilter waits until those messages have left the filter.
+func (s *Subscription) settleFilter(ctx context.Context) error {
 	if f := s.filter.Load(); f != nil {
 		defer f.flush()
 	}
@@ -120,6 +134,9 @@ func (s *Subscription) Unread() bool { return s.readFailed }
 func (s *Subscription) stop() {
 	if s.gateBuffer != nil {
 		s.gateBuffer.stop()
+	}
+	if s.text != nil {
+		s.text.stop()
 	}
 	if f := s.filter.Load(); f != nil {
 		f.stopped.Store(true)
