@@ -25,9 +25,9 @@ const (
 
 // sharedLogs is a server with a read-only link.
 type sharedLogs struct {
-	tb             testing.TB
-	service        *nats.Conn
-	address, token string
+	tb                testing.TB
+	service, operator *nats.Conn
+	address, token    string
 }
 
 func newSharedLogs(tb testing.TB) sharedLogs {
@@ -42,8 +42,9 @@ func newSharedLogs(tb testing.TB) sharedLogs {
 		return nc
 	}
 	var link struct{ Token string }
-	testkit.Must(tb, requestInto(&link, connect(keys.OperatorFile(dir), "_INBOX_operator"), "admin.conversation.share", `{"id":%q}`, demo.Conversation))
-	return sharedLogs{tb, connect(keys.ServiceFile(dir), "_INBOX"), a.Endpoints().WS, link.Token}
+	operator := connect(keys.OperatorFile(dir), "_INBOX_operator")
+	testkit.Must(tb, requestInto(&link, operator, "admin.conversation.share", `{"id":%q}`, demo.Conversation))
+	return sharedLogs{tb, connect(keys.ServiceFile(dir), "_INBOX"), operator, a.Endpoints().WS, link.Token}
 }
 
 // requestInto decodes the reply, unless reply is nil.

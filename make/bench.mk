@@ -108,6 +108,11 @@ bench-runs: build ## measure deltas, cancels and idle runs; BEFORE=path also com
 bench-steps: ## measure a step among 100 and among 1,000, and a cancel of 1,000 steps (about 30 seconds)
 	go test ./app -run '^$$' -bench 'Step' -benchtime 3x
 
+.PHONY: bench-live-text
+bench-live-text: build ## compare 1,000 answers, and opening a chat of 20, with and without text=live (about 3 minutes)
+	go run ./bench/cmd capacity -statuswire $(BIN) -live-text -nodes 1 -first 1000 -max 1000 -duration 25s -budget 1s -confirm 0
+	go test ./app -run '^$$' -bench OpenChat -benchtime 20x
+
 .PHONY: bench-share
 bench-share: ## compare the tails of a 4 MB and a 128 kB log, and open one link with 150 viewers (about 10 seconds)
 	go test ./app -run '^$$' -bench SharedLog -benchtime 10x

@@ -17,6 +17,7 @@ func runCapacity(ctx context.Context, f *flags) error {
 	f.StringVar(&opts.Centrifugo, "centrifugo", "", "path of the Centrifugo binary, to measure it too")
 	f.StringVar(&opts.Before, "before", "", "path of an older Statuswire binary, to measure it too")
 	f.StringVar(&opts.Only, "only", "", `measure only the rows whose "<server> <worker>" contains this text`)
+	f.BoolVar(&opts.LiveText, "live-text", false, "also measure viewers with text=live")
 	f.redis(&opts.Redis)
 	f.int(&opts.Full, "full", "conversations that are filled to their limit first; 160 also reach retention.max_bytes")
 	f.duration(&opts.Confirm, "confirm", "measurement time of the trial that confirms a result; 0 omits it")

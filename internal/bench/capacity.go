@@ -24,6 +24,7 @@ type CapacityOptions struct {
 	Full              int           // conversations that are filled with 10,000 statuses first
 	Confirm           time.Duration // measurement time of the trial that confirms a search; 0 omits it
 	Before            string        // path of an older binary to compare with; "" omits its row
+	LiveText          bool          // adds a row whose viewers ask for text=live
 	Only              string        // if set, only the rows whose "<server> <worker>" contains it
 }
 

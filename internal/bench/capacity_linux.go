@@ -16,6 +16,9 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 )
 
+// withLiveText is Statuswire, with viewers that have this query.
+const withLiveText = "text=live"
+
 // mergeIntervals has Centrifugo's workers, which get the libraries' shortest and longest interval.
 var mergeIntervals = map[string]time.Duration{
 	fmt.Sprint(viaMergedBatches, ", ", runop.QuietInterval): runop.QuietInterval,
@@ -41,6 +44,11 @@ func RunCapacity(ctx context.Context, opts CapacityOptions) (report CapacityRepo
 	for _, nodes := range opts.Nodes {
 		if err := report.measure(ctx, Statuswire, nodes, workers...); err != nil {
 			return report, fmt.Errorf("%d nodes: %w", nodes, err)
+		}
+	}
+	if opts.LiveText {
+		if err := report.measure(ctx, withLiveText, 1, viaBufferedPart); err != nil {
+			return report, fmt.Errorf("%s: %w", withLiveText, err)
 		}
 	}
 	if opts.Centrifugo == "" {
@@ -117,7 +125,7 @@ func (c *capacityTarget) withFullServers(ctx context.Context, work func() error)
 
 func (c *capacityTarget) start(ctx context.Context, e *env) (err error) {
 	n := max(c.opts.Max, c.opts.Full)
-	binary := map[string]string{Statuswire: c.opts.Statuswire, Before: c.opts.Before}[c.server]
+	binary := map[string]string{Statuswire: c.opts.Statuswire, withLiveText: c.opts.Statuswire, Before: c.opts.Before}[c.server]
 	if binary == "" {
 		s, err := e.startCentrifugo(c.server, Options{Row: Row{Sockets: n, Subjects: n, Rate: batchRate}, Centrifugo: c.opts.Centrifugo, Redis: c.opts.Redis})
 		c.servers = []server{s}
@@ -144,7 +152,8 @@ func (c *capacityTarget) try(ctx context.Context, answers int, duration time.Dur
 	measured := max(1, int(duration.Seconds()*float64(opts.Rate)))
 	latency := &tokenLatency{runs: answers, rate: opts.Rate, first: warmUp}
 	viewed := slices.Concat(c.servers[1:], c.servers[:1]) // each viewer uses the node after its worker's
-	readers, err := e.startTextReaders(ctx, Row{Sockets: answers, Subjects: answers}, latency, viewed...)
+	query := map[string]string{withLiveText: "/?" + withLiveText}[c.server]
+	readers, err := e.startTextReaders(ctx, Row{Sockets: answers, Subjects: answers}, query, latency, viewed...)
 	if err != nil {
 		return t, err
 	}

@@ -72,7 +72,7 @@ func (e *env) startTokensTargets(ctx context.Context, opts TokensOptions) (targe
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		readers, err := e.startTextReaders(ctx, row, nil, s)
+		readers, err := e.startTextReaders(ctx, row, "", nil, s)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}

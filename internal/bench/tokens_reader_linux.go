@@ -24,14 +24,14 @@ type textReaders struct {
 }
 
 // startTextReaders divides the sockets among the nodes of one installation.
-func (e *env) startTextReaders(ctx context.Context, row Row, latency *tokenLatency, nodes ...server) (_ *textReaders, err error) {
+func (e *env) startTextReaders(ctx context.Context, row Row, query string, latency *tokenLatency, nodes ...server) (_ *textReaders, err error) {
 	r := &textReaders{latency: latency}
 	urls := make([]string, len(nodes))
 	for i, s := range nodes {
 		if r.spec, err = s.socketSpec(row); err != nil {
 			return nil, err
 		}
-		urls[i] = "ws://" + r.spec.Address
+		urls[i] = "ws://" + r.spec.Address + query
 		if r.spec.Server == Centrifugo {
 			urls[i] += centrifugoPath
 		}

@@ -325,3 +325,38 @@ func (x *textTrial) apply(e clientEvent) (isConnected bool) {
 	}
 	return true
 }
+
+func TestLiveTextOfALinkHasOnlyItsCategories(t *testing.T) {
+	t.Parallel()
+	s := startNodes(t, 1, "phoenix { enabled: true }\n")[0]
+	service := newHTTPPublisher(t, s, "c1")
+	link := service.withKey(t, "app", "--manage-conversations", "--category", "engine", "--category", "workflow").newLink(t)
+	c := &conformance{t: t, server: s, js: serviceJetStream(t, s), viewer: "member"}
+	service.mustRun(t, "PUT", "r", `{}`)
+	c.send("c1", "tool", map[string]string{"run": "r", "append": "emptied", "text": "secret"})
+	service.mustRun(t, "PUT", "r", `{"attempt":2}`)
+	write := func(category, part, text string) {
+		service.wantPostCode(t, 200, fmt.Sprintf(`{"category":%q,"run":"r","attempt":2,"append":%q,"text":%q}`, category, part, text))
+	}
+	write("tool", "log", "secret")
+	write("tool", "mixed", "secret")
+	write("engine", "answer", "Hello")
+	var tabs []transportClient
+	for transport := range transportClients {
+		tab := newTransportClient(t, transport, s, link.token)
+		c.subscribe(tab, subscribeOptions{conversation: "c1", text: "live"}, "")
+		c.expectText(tab, textMessage{Run: "r", Append: "answer", Text: "Hello", Replace: true})
+		tabs = append(tabs, tab)
+	}
+	write("tool", "log", "secret")
+	write("engine", "mixed", "public")
+	for _, tab := range tabs {
+		m := nextOf[textMessage](c, tab, "text")
+		if m.Append == "answer" { // the run was loaded again
+			m = nextOf[textMessage](c, tab, "text")
+		}
+		if want := (textMessage{Run: "r", Append: "mixed", Text: "public", Replace: true, Omitted: len("secret")}); m != want {
+			t.Errorf("got %+v, want %+v", m, want)
+		}
+	}
+}

@@ -89,7 +89,7 @@ func TestHistoryPageShowsEachStatusOnce(t *testing.T) {
 			var shown []string
 			start := 0
 			testkit.Eventually(t, "the page has caught up", func() bool {
-				shown = linesWith(strings.Split(page.String(), "\n"), "#")
+				shown = firstShown(page.String())
 				start = slices.Index(granted, shown[0])
 				return len(shown) >= len(granted)-start
 			})
@@ -108,12 +108,25 @@ func TestHistoryPageShowsEachStatusOnce(t *testing.T) {
 	}
 }
 
+// firstShown omits the statuses that a page has drawn again after it has started over.
+func firstShown(printed string) (shown []string) {
+	for drawn := range strings.SplitSeq(printed, "starting over") {
+		earlier := shown
+		for _, line := range linesWith(strings.Split(drawn, "\n"), "#") {
+			if !slices.Contains(earlier, line) {
+				shown = append(shown, line)
+			}
+		}
+	}
+	return shown
+}
+
 func linesWith(lines []string, part string) []string {
 	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return !strings.Contains(line, part) })
 }
 
-// Without its checkpoint, the page gets the history again, and must notice whether that is enough.
-func TestHistoryPageWarnsOnlyIfEvictionLeftAGap(t *testing.T) {
+// Without its checkpoint, the page gets the history again, and must not join it to what it has.
+func TestHistoryPageStartsOverWithoutItsCheckpoint(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, "resume { connections: 1 }"))
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
@@ -124,14 +137,15 @@ func TestHistoryPageWarnsOnlyIfEvictionLeftAGap(t *testing.T) {
 	service := newPublisher(t, s)
 	proxy := s.startProxy(t)
 	page := startGuidePage(t, s, "nats.ws", proxy.Address(), token)
-	for _, c := range []struct{ missed, shown, warnings int }{{1, 1, 0}, {199, 200, 0}, {201, 400, 1}} {
+	for _, c := range []struct{ missed, shown int }{{1, 1}, {150, 151}, {201, 200}} {
 		proxy.SetTarget()
 		proxy.Each((*proxytest.Conn).Cut)
 		texts := numberedTexts(fmt.Sprint("of ", c.missed), c.missed)
 		service.publish("engine", texts...)
 		proxy.SetTarget(s.address())
 		testkit.Eventually(t, "the page has caught up", func() bool { return strings.Contains(page.String(), texts[c.missed-1]) })
-		if strings.Count(page.String(), "engine") != c.shown || strings.Count(page.String(), "missing") != c.warnings {
+		printed := page.String()
+		if strings.Count(printed[strings.LastIndex(printed, "starting over"):], "engine") != c.shown {
 			t.Fatalf("want %+v, but the page shows:\n%s", c, page)
 		}
 	}

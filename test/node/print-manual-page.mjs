@@ -11,6 +11,7 @@ await runManualPage({
   conversation: "c1",
   token: async () => (token.startsWith("http://") ? (await fetch(token)).text() : token),
   show: ({ category, text }) => console.log(category, text),
+  startOver: () => console.log("starting over"),
   warn: console.warn,
   changes: { "1000 + 4000": "20 + 80" },
 });

@@ -285,6 +285,8 @@ paths:
         - {<<: *categoriesQuery, description: "Default: all. The server's limits allow 10 unless they are changed."}
         - *minPriority
         - {name: conflate_ms, in: query, description: Send only the newest status of each category per interval., schema: {<<: *count, maximum: 60000}}
+        - {name: text, in: query, description: "Send each part of a run from its start, as `text` events in place of deltas.", schema: {type: string, enum: [live]}}
+        - {name: runs, in: query, description: "With `text`, also send each run after a change, as a `run` event.", schema: {type: string, enum: [live]}}
         - {name: snapshot, in: query, description: Start with the last status of each category. Ignored when resuming., schema: *boolean}
         - {name: position, in: query, description: Start with a `position` event., schema: *boolean}
         - {name: Last-Event-ID, in: header, description: Resume after this event id. Takes precedence over the query., schema: *eventID}

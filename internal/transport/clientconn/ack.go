@@ -60,14 +60,14 @@ func (s *Session) stopAcks() {
 // outstanding. A frozen page responds when it wakes up; until then its checkpoints do not
 // advance.
 func (s *Session) requestAck() {
-	if s.prepareAck() {
+	if s.prepareAck(false) {
 		s.resumption.ping()
 	}
 }
 
 // prepareAck reports whether a PING should be sent now. If so, it records the positions that
-// the PONG will confirm.
-func (s *Session) prepareAck() bool {
+// the PONG will confirm. A full window needs a PING even if they have not changed, as during the load of a run.
+func (s *Session) prepareAck(isWindowFull bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.resumption
@@ -85,9 +85,11 @@ func (s *Session) prepareAck() bool {
 		// The write was a reply, or a status whose position is not recorded yet. Check again
 		// next time.
 		s.out.SetUnacked()
+	}
+	if !changed && !isWindowFull {
 		return false
 	}
-	r.pending = pending
+	r.pending = append([]pendingAck{}, pending...) // not nil
 	s.history.window.Pinged()
 	return true
 }

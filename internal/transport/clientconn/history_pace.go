@@ -14,11 +14,11 @@ import (
 // replayPolicy counts the bytes that a session with a history replays between two PINGs.
 var replayPolicy = sendqueue.ReplayPolicy{Size: 64 << 10}
 
-// CountReplayed counts the replayed statuses among the messages. The session must have a history.
+// CountReplayed counts the messages that were replayed or loaded. The session must have a history.
 func (sub *Subscription) CountReplayed(messages ...*fanout.Message) {
 	h := sub.session.history
 	for _, m := range messages {
-		if m.Replayed {
+		if m.Replayed || m.IsLoaded() {
 			size := int64(len(m.Subject) + len(m.Header) + len(m.Data))
 			h.unchargedBytes.Add(size)
 			h.window.Add(size)
@@ -53,8 +53,8 @@ func (s *Session) admitReplay(ctx context.Context) <-chan struct{} {
 	s.mu.Lock()
 	pong, needsPing := s.history.window.Check(s.resumption.pending != nil)
 	s.mu.Unlock()
-	if needsPing {
-		s.requestAck()
+	if needsPing && s.prepareAck(true) {
+		s.resumption.ping()
 	}
 	return pong
 }

@@ -115,7 +115,7 @@ func encodeStatusBody(_ []byte, m *fanout.Message, _ string, variant uint8) []by
 
 // withEventID returns the payload of a text message, with an id if it stands for a delta.
 func withEventID(m *fanout.Message) []byte {
-	if m.Sequence == 0 {
+	if m.IsLoaded() {
 		return m.Data
 	}
 	id := marshal(string(cursor.Of(m).Append(nil)))

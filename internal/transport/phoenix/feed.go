@@ -91,7 +91,7 @@ func (f *statusFeed) freeze() {
 
 func (f *statusFeed) recordWrittenLocked(m *fanout.Message) {
 	for _, c := range f.categories {
-		if c.sub.Subject() == m.Subject && m.Sequence > 0 {
+		if c.sub.Subject() == m.Subject && !m.IsLoaded() {
 			c.epoch = m.Epoch
 			c.sequence = m.Sequence
 			return

@@ -21,7 +21,7 @@ import (
 func encodeEvent(dst []byte, m *fanout.Message, _ string, variant uint8) []byte {
 	dst = slices.Grow(dst, len(m.Data)+168)
 	b := appendTruncated(dst, m)
-	if m.Kind == fanout.KindStatus || m.Sequence > 0 {
+	if !m.IsLoaded() {
 		b = appendID(b, cursor.Of(m))
 	}
 	return framing(variant).frame(appendEvent(b, eventNames[m.Kind], strictjson.OneLine(m.Data)), len(dst))

@@ -22,15 +22,19 @@ export function replace(code, replacements) {
 
 const script = (code) => `<script type="module">${code}</script>`;
 
-const plainNats = (imported) => ({ ws, conversation }) => replace(snippet("how-to/connect.md", "file: index.html"), {
-  "<!doctype html>": "",
-  '{ connect } from "/nats.js"': imported,
-  '"/token"': '"/statuswire-token"',
-  "ws://127.0.0.1:8080": ws,
+/** The manual's one loop for NATS clients. */
+export const followScript = (ws) => replace(snippet("tutorial/nats-clients.md", "file: follow.mjs"), { "ws://127.0.0.1:8080": ws });
+
+/** A page of the manual with that loop in it. `changes` replaces parts of the loop. */
+export const natsPage = (manualPage, { ws, conversation }, changes) => replace(snippet(manualPage, "file: index.html"), {
   "alice-import": conversation,
-  "shown.add(id);": "shown.add(id); page.show(message.json());",
+}).replace(/import .* from "\/follow.mjs";/, () => replace(followScript(ws), changes));
+
+const plainNats = (manualPage, imported) => (cell) => natsPage(manualPage, cell, {
+  '{ connect } from "/nats.js";': `${imported}; page.text = () => statuses.textContent;`,
+  '"/token"': '"/statuswire-token"',
   "catch (error) {": "catch (error) { page.warn(error);",
-});
+}).replace("<!doctype html>", "");
 
 // The example is for Node. Here, its token comes from the application and its output goes to the page.
 const ownClient = ({ ws, conversation }) => script(`
@@ -80,10 +84,11 @@ export const subscribesOnce = (version) => ({
   `),
 });
 
-/** `html` returns the page's content. A client with `run` shows that run's text instead of statuses. */
+/** `html` returns the page's content. A client with `run` shows that run's text instead of statuses, and above `maxBytes` only its tail. */
 export const clients = {
-  "nats.ws": { html: plainNats('{ connect } from "nats.ws"') },
-  "nats-core": { html: plainNats('{ wsconnect as connect } from "@nats-io/nats-core"') },
+  "nats.ws": { html: plainNats("tutorial/nats-clients.md", '{ connect } from "nats.ws"') },
+  "nats.ws, with an answer": { html: plainNats("how-to/show-a-streamed-answer.md", '{ connect } from "nats.ws"'), run: "import-7", maxBytes: 120_000 },
+  "nats-core": { html: plainNats("tutorial/nats-clients.md", '{ wsconnect as connect } from "@nats-io/nats-core"') },
   "@statuswire/client": { html: ownClient },
   "the element": { html: element, run: "import-7" },
   EventSource: { html: eventSource },

@@ -50,8 +50,12 @@ const slowLink = {
   statuses: 350,
   bytes: 2_000,
   bytesPerSecond: 128_000 / 8,
+  statusesFor({ maxBytes = Infinity }) {
+    return Math.min(this.statuses, maxBytes / this.bytes);
+  },
   async run(cell) {
-    const { statuses, bytes, bytesPerSecond } = this;
+    const { bytes, bytesPerSecond } = this;
+    const statuses = this.statusesFor(cell.client);
     await cell.awaitLiveStatus(); // the page has finished loading
     cell.proxy.refuse(true);
     cell.proxy.cut();
@@ -65,8 +69,8 @@ const slowLink = {
     await sleepUntil(end);
   },
   // A second download would end so close to the limit that the cell would pass now and then.
-  verify({ proxy }) {
-    const times = proxy.throttledBytes / (this.statuses * this.bytes);
+  verify({ proxy, client }) {
+    const times = proxy.throttledBytes / (this.statusesFor(client) * this.bytes);
     assert.ok(times >= 1 && times < 2, `the link carried ${times.toFixed(1)} times the statuses' text`);
   },
 };

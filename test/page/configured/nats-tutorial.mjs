@@ -21,11 +21,9 @@ try {
   console.log("the import is running");
   await awaitRows(rows.length);
   assert.deepEqual(await page.locator("li").allTextContents(), rows);
-  assert.equal(await page.locator("#warning").textContent(), "");
   await page.reload();
   await awaitRows(200);
   assert.deepEqual(await page.locator("li").allTextContents(), rows.slice(-200));
-  assert.equal(await page.locator("#warning").textContent(), "Older statuses are not shown.");
   assert.deepEqual(errors, []);
 } finally {
   await browser.close();

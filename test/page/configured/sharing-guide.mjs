@@ -18,7 +18,7 @@ async function send(method, path, body) {
 
 const start = (conversation) => send("PUT", `${conversation}/runs/import`, { title: "Import", timeout: "1h" });
 
-/** Adds a line to the run's text, which a page without runs shows as a status. */
+/** Adds a line to the run's text. */
 const report = (conversation, text) =>
   send("POST", `${conversation}/statuses`, { category: "engine", run: "import", append: "log", text: `${text}\n` });
 
@@ -42,7 +42,7 @@ async function openAs(browser, user, problems) {
   };
 }
 
-const noAccess = /access|not available/i;
+const noAccess = /access|not available|not yours/i;
 
 test("alice shares a conversation with bob, removes him, and deletes it", { timeout: 4 * patience }, async (t) => {
   const browser = await launch();
@@ -77,5 +77,6 @@ test("alice shares a conversation with bob, removes him, and deletes it", { time
   await report("bob-import", "own row 3");
   await bob.sees("bob-import", "own row 3");
   for (const row of [1, 2, 3]) assert.equal(await bob.count("bob-import", `own row ${row}`), 1);
+  assert.equal(await bob.count("bob-import", /own row 1[^]*own row 1/), 0);
   assert.deepEqual(problems, []);
 });

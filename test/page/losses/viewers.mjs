@@ -1,17 +1,15 @@
 // The table's viewers: what shows the run `r`, and how each says why it no longer does.
 import { readFile } from "node:fs/promises";
-import { replace, snippet } from "../badday/clients.mjs";
+import { natsPage } from "../badday/clients.mjs";
 import { openPage, watchWith } from "../chromium.mjs";
 import { bundleHooks, frameworks, hooks } from "./hooks.mjs";
 
-const streamed = "how-to/show-a-streamed-answer.md";
 const asScript = { "Content-Type": "text/javascript" };
 const asPage = { "Content-Type": "text/html; charset=utf-8" };
 
 export async function serveScripts({ routes }) {
   const natsWs = await readFile(new URL("../../node/node_modules/nats.ws/esm/nats.js", import.meta.url));
   routes.set("/nats.js", [200, natsWs, asScript]);
-  routes.set("/chat.mjs", [200, snippet(streamed, "file: chat.mjs"), asScript]);
   routes.set("/hooks.js", [200, await bundleHooks(), asScript]);
 }
 
@@ -28,9 +26,10 @@ function readTexts(selectors) {
 
 /** The application's page has all viewers that are not the server's own. */
 function serveApplication({ routes, server, origin }, { c, tokenUrl }) {
-  const own = { '"/token"': `"${tokenUrl}"`, "ws://127.0.0.1:8080": server.ws.replace(/\/(ws)?$/, ""), "alice-import": c };
-  routes.set(`/${c}/plain`, [200, replace(snippet("how-to/connect.md", "file: index.html"), own), asPage]);
-  routes.set(`/${c}/streamed`, [200, replace(snippet(streamed, "file: index.html"), own), asPage]);
+  const ws = server.ws.replace(/\/(ws)?$/, "");
+  const manual = (page) => natsPage(page, { ws, conversation: c }, { '"/token"': `"${tokenUrl}"` });
+  routes.set(`/${c}/plain`, [200, manual("tutorial/nats-clients.md"), asPage]);
+  routes.set(`/${c}/streamed`, [200, manual("how-to/show-a-streamed-answer.md"), asPage]);
   const html = `<!doctype html><title>Viewers</title>
     <script type="module" src="${server.http}/statuswire.js"></script>
     <script type="module" src="/hooks.js"></script>
@@ -54,8 +53,8 @@ const ofDeletedRun = { statuses: runDeleted, latest: runDeleted, run: /run_not_f
 const inApplication = {
   "#alone": [noAccess, notFound],
   "#listed": [noAccess, /No runs yet/],
-  "#plain": [/no access/, runDeleted],
-  "#streamed": [refusal, /not available/],
+  "#plain": [refusal, runDeleted],
+  "#streamed": [refusal, runDeleted],
   ...Object.fromEntries(
     frameworks.flatMap((framework) =>
       Object.keys(hooks).map((hook) => [

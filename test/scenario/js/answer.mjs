@@ -2,10 +2,8 @@
 import { createClient } from "../../../client/dist/mod.js";
 import { runsOf } from "../../../client/dist/runs.js";
 import { clients } from "../../node/clients.mjs";
-import { snippet } from "../../page/badday/clients.mjs";
-import { aborted, evaluate } from "./pages.mjs";
-
-const manual = snippet("how-to/show-a-streamed-answer.md", "file: chat.mjs");
+import { runManualPage } from "../../node/manual-page.mjs";
+import { aborted } from "./pages.mjs";
 
 const shown = (text, state) => ({ text, ended: state === "running" ? undefined : state });
 
@@ -17,34 +15,23 @@ export async function withClient({ address, token, conversation, run: id }, sign
   await client.close();
 }
 
-/** The manual's page. If it does not show the answer, its user loads older statuses. */
-export async function withNatsClient({ address, token, conversation, run: id, library }, signal, report) {
-  const { connect } = clients.find(({ name }) => name === library);
-  let isShown = false;
-  let loadOlder;
-  const view = {
-    problem: (note) => report({ note }),
-    gap() {},
-    status() {},
-    older: (load) => (loadOlder = load),
-    clear() {
-      report({ ready: true });
-      isShown = false;
-      loadOlder = undefined;
+/** The manual's page. */
+export function withNatsClient({ address, token, conversation, run: id, library }, signal, report) {
+  let text = "";
+  return runManualPage({
+    connect: clients.find(({ name }) => name === library).connect,
+    server: `ws://${address}`,
+    conversation,
+    signal,
+    token: async () => token,
+    warn: (note) => report({ note }),
+    showText({ run }, whole) {
+      if (run !== id) return;
+      text = whole;
+      report({ text });
     },
-    run(run) {
-      if (run.id !== id) return;
-      isShown = true;
-      report(shown(run.text, run.state));
+    showRun(run) {
+      if (run.id === id && run.state !== "running") report(shown(text, run.state));
     },
-  };
-  let clicked;
-  const timer = setInterval(() => {
-    if (isShown || clicked || !loadOlder) return;
-    clicked = loadOlder().catch((error) => report({ note: error.message }));
-    void clicked.then(() => (clicked = undefined));
-  }, 1000);
-  const follow = evaluate(manual, { connect }, "follow");
-  await follow({ server: `ws://${address}`, conversation, token: async () => token, view, signal });
-  clearInterval(timer);
+  });
 }

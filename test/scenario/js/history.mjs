@@ -1,4 +1,4 @@
-// The manual's page with ?history=.
+// The manual's page, with ?history= and text=live.
 import { clients } from "../../node/clients.mjs";
 import { runManualPage } from "../../node/manual-page.mjs";
 import { allowRenewal } from "./pages.mjs";
@@ -12,6 +12,8 @@ export function open(page, signal, report) {
     setImmediate(() => (state.connection = connection)); // the manual's code subscribes first
     return connection;
   }
+  const reported = new Set();
+  let hasStartedOver = false;
   return runManualPage({
     connect,
     changes: { "?history=200": `?history=${page.history}` },
@@ -19,7 +21,16 @@ export function open(page, signal, report) {
     conversation,
     signal,
     token: async () => state.token,
-    show: ({ category, text }) => report({ conversation, category, text }),
+    startOver: () => (hasStartedOver = reported.size > 0),
+    show({ category, text, timestamp }) {
+      const key = `${text} ${timestamp}`;
+      // A page that starts over drops its rows, so it hides nothing if the history begins later than they ended.
+      if (hasStartedOver && !reported.has(key)) report({ conversation, note: "started over", gap: true });
+      hasStartedOver = false;
+      if (!reported.has(key)) report({ conversation, category, text });
+      reported.add(key);
+    },
+    showText: ({ text }) => text && report({ conversation, text }),
     warn: (note) => report({ conversation, note, gap: note === "Some statuses may be missing." }),
   });
 }

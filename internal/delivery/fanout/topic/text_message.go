@@ -21,6 +21,9 @@ const (
 	KindRun
 )
 
+// IsLoaded reports whether m was made for one TextReceiver, and stands for no stored status.
+func (m *Message) IsLoaded() bool { return m.Kind != KindStatus && m.Sequence == 0 }
+
 // The headers lack the sequence, by which a page might drop a message that it needs.
 var (
 	textHeader = natsproto.AppendField(nil, status.HeaderText, "live")
