@@ -2,7 +2,7 @@
 // branch switch: docs/reference/chat-format.md. A turn otherwise stores only the last message. Pure.
 
 import type { UIMessage } from "ai";
-import { type ChatChanges, isChanges, isCutId, isEditId, namesMessage } from "../turns/changes.ts";
+import type { ChatChanges } from "../turns/changes.ts";
 
 const isSame = (a: UIMessage | undefined, b: UIMessage | undefined): boolean =>
   a === b || (a?.id === b?.id && JSON.stringify(a) === JSON.stringify(b));
@@ -52,24 +52,4 @@ export function editedOf(
   const cut = cutOf(shown, changes);
   const isOwn = cut.length < shown.length && cut.every(({ id, role }) => role !== "user" || own.has(id));
   return cut[0]?.role === "user" && (isOneStep || isOwn) ? cut[0] : undefined;
-}
-
-/** The messages that a turn's own follows. */
-export function withChanges<M extends { readonly id: string; readonly role: string }>(
-  messages: readonly M[],
-  runId: string,
-  { sent, changes, earlier }: { sent: M | undefined; changes: unknown; earlier: readonly M[] },
-): M[] {
-  if (!isChanges(changes)) {
-    const cut = isCutId(runId) ? messages.findLastIndex(({ id }) => namesMessage(runId, id)) : -1;
-    // An edit with a new id may do no more than one that keeps the id.
-    const isValid = cut >= 0 && (!isEditId(runId) || (messages[cut]?.role === "user" && sent?.role === "user"));
-    return messages.slice(0, isValid ? cut : undefined);
-  }
-  const known = new Map([...messages, ...earlier].map((message) => [message.id, message]));
-  const moved = new Set([...changes.removed, ...changes.order]);
-  return [
-    ...messages.filter(({ id }) => !moved.has(id)),
-    ...[...new Set(changes.order)].flatMap((id) => known.get(id) ?? []),
-  ];
 }

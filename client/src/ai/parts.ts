@@ -1,14 +1,20 @@
 // Changes to the tool parts of a message that no chunk reports. Pure.
 
-import type { UIMessage } from "ai";
 import { entryOf, type Run } from "../runs/run.ts";
 import { fieldsOf } from "../status.ts";
 import type { ToolPart } from "./approvals.ts";
 
+/** As much of the SDK's `UIMessage` as is needed. Back ends use this file, and may not have the SDK's types. */
+export interface ChatMessage {
+  readonly id: string;
+  readonly role: string;
+  readonly parts: readonly object[];
+}
+
 /** The same message if `change` returns no fields for any part. */
-export function withToolParts<M extends UIMessage>(message: M, change: (part: ToolPart) => object | undefined): M {
+export function withToolParts<M extends ChatMessage>(message: M, change: (part: ToolPart) => object | undefined): M {
   if (!Array.isArray(message.parts)) return message;
-  const parts = message.parts.map((part) => {
+  const parts = message.parts.map((part: object) => {
     const fields = "toolCallId" in part ? change(fieldsOf(part)) : undefined;
     return fields === undefined ? part : { ...part, ...fields };
   });
@@ -23,7 +29,7 @@ export const responded = (part: ToolPart, approved: boolean, reason?: string): o
 });
 
 /** SDK 6 has no chunk for a decision, so a replayed approval lacks it. The tool's result shows what it was. */
-export const withDecisions = <M extends UIMessage>(message: M): M =>
+export const withDecisions = <M extends ChatMessage>(message: M): M =>
   withToolParts(message, ({ state, approval }) =>
     approval !== undefined && fieldsOf(approval).approved === undefined && String(state).startsWith("output-")
       ? { approval: { ...fieldsOf(approval), approved: state !== "output-denied" } }
@@ -31,7 +37,7 @@ export const withDecisions = <M extends UIMessage>(message: M): M =>
   );
 
 /** Applies the stored answers to the approvals that a message asks for. */
-export function withAnswers<M extends UIMessage>(
+export function withAnswers<M extends ChatMessage>(
   message: M,
   { questions, cancelRequested, state }: Run,
   reasons: ReadonlyMap<string, string>,
@@ -50,13 +56,13 @@ export function withAnswers<M extends UIMessage>(
 }
 
 const interrupted = "The answer ended before this tool returned. It may or may not have run.";
-const conclusions = new WeakMap<UIMessage, UIMessage>();
+const conclusions = new WeakMap<ChatMessage, ChatMessage>();
 
 /**
  * A message that nothing will continue. Models reject a tool call without a result, and an approval
  * without one would run the tool again. So each open call is denied or failed.
  */
-export function concluded<M extends UIMessage>(message: M): M {
+export function concluded<M extends ChatMessage>(message: M): M {
   if (message.role !== "assistant") return message;
   const known = conclusions.get(message);
   if (known !== undefined) return known as M;

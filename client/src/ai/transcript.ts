@@ -2,11 +2,10 @@
 
 import type { UIMessage } from "ai";
 import { hasEnded, type Run } from "../runs/run.ts";
-import { isChanges, isEditId, namesMessage } from "../turns/changes.ts";
+import { isChanges, isEditId, namesMessage, withChanges } from "../turns/changes.ts";
 import type { TurnsView } from "../turns/follower.ts";
 import { errorOf, inputPart } from "../turns/turn.ts";
 import { Answer } from "./answer.ts";
-import { withChanges } from "./changes.ts";
 import { concluded, withDecisions } from "./parts.ts";
 import { requestOf, type StoredRequest } from "./replay.ts";
 

@@ -1,17 +1,10 @@
 // Adds a turn to the messages that an application has saved. A page's list cannot replace them: it lacks
 // the turns that the page has missed or has not loaded. Pure, and the same as Python's `_chat/history.py`.
 
-import type { UIMessage } from "ai";
-import { withChanges } from "../ai/changes.ts";
-import { concluded } from "../ai/parts.ts";
-import { type ChatChanges, changesToStore } from "../turns/changes.ts";
+import { type ChatMessage, concluded } from "../ai/parts.ts";
+import { type ChatChanges, changesToStore, withChanges } from "../turns/changes.ts";
 
-/** As much of the SDK's `UIMessage` as is needed. */
-export interface ChatMessage {
-  readonly id: string;
-  readonly role: string;
-  readonly parts: readonly unknown[];
-}
+export type { ChatMessage };
 
 export interface SavedRequest<M extends ChatMessage> {
   readonly runId?: string | undefined;
@@ -37,8 +30,7 @@ export function withRequest<M extends ChatMessage>(saved: readonly M[], request:
   const kept = repeated < 0 ? all : all.slice(0, repeated);
   const changed = earlier.filter(({ id }) => changes?.changed.includes(id));
   const stored = { sent, earlier: changed, changes: changesToStore(runId, changes) };
-  const before: ChatMessage[] = withChanges(kept, runId, stored);
-  return [...before.map((message) => concluded(message as UIMessage) as ChatMessage as M), sent];
+  return [...withChanges(kept, runId, stored).map(concluded), sent];
 }
 
 /** The messages that a page has after the last saved one. Their worker has died, or is still saving. */

@@ -46,3 +46,23 @@ export const namesMessage = (runId: string, message: string): boolean => runId.s
 /** What a back end stores. Empty changes keep every page from applying a cut that is no edit. */
 export const changesToStore = (runId: string, consented: ChatChanges | null | undefined): ChatChanges | undefined =>
   consented ?? (isCutId(runId) && !isEditId(runId) ? { removed: [], order: [], changed: [] } : undefined);
+
+/** The messages that a turn's own follows. */
+export function withChanges<M extends { readonly id: string; readonly role: string }>(
+  messages: readonly M[],
+  runId: string,
+  { sent, changes, earlier }: { sent: M | undefined; changes: unknown; earlier: readonly M[] },
+): M[] {
+  if (!isChanges(changes)) {
+    const cut = isCutId(runId) ? messages.findLastIndex(({ id }) => namesMessage(runId, id)) : -1;
+    // An edit with a new id may do no more than one that keeps the id.
+    const isValid = cut >= 0 && (!isEditId(runId) || (messages[cut]?.role === "user" && sent?.role === "user"));
+    return messages.slice(0, isValid ? cut : undefined);
+  }
+  const known = new Map([...messages, ...earlier].map((message) => [message.id, message]));
+  const moved = new Set([...changes.removed, ...changes.order]);
+  return [
+    ...messages.filter(({ id }) => !moved.has(id)),
+    ...[...new Set(changes.order)].flatMap((id) => known.get(id) ?? []),
+  ];
+}
