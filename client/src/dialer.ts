@@ -12,7 +12,7 @@ import { AuthenticationError, messageOf, RequestError, type StatuswireError, Una
 import type { Link, Source } from "./link.ts";
 import { Connection, type Ended } from "./nats/connection.ts";
 import { isAlive } from "./nats/wire.ts";
-import type { Settings } from "./options.ts";
+import { noPage, type Settings } from "./options.ts";
 import { closeError, noAnswer } from "./refusal.ts";
 import { isRefused, Rejections } from "./rejections.ts";
 import { whyNotOpened, withSlash } from "./upgrade.ts";
@@ -69,6 +69,10 @@ export class Dialer implements Source {
   async #run(): Promise<void> {
     const urls = [...this.#settings.urls];
     const link = this.#link;
+    if (urls.includes(noPage)) {
+      await Promise.resolve(); // `start` tells nobody anything
+      return link.close(new RequestError("bad_request", "servers is a path, which needs a page: expected wss://host"));
+    }
     let attempt = 0;
     let hasLoggedIn = false;
     for (let turn = 0; !link.isClosed; turn++) {

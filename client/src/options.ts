@@ -51,6 +51,7 @@ export interface ConnectOptions extends ClientOptions {
 export type WebSocketConstructor = new (url: string) => object;
 
 export interface Settings {
+  /** A path is `noPage` where there is no page. */
   readonly urls: readonly string[];
   readonly waitOnFirstConnect: boolean;
   readonly name: string;
@@ -60,6 +61,9 @@ export interface Settings {
   readonly refreshIntervalMillis: number;
   readonly open: (url: string) => WebSocket;
 }
+
+/** Stands for a path on a server that renders the page, and so runs the page's modules. */
+export const noPage = "";
 
 /** A connection's name of this many characters would be resumed by the server. */
 const resumableName = 20;
@@ -102,9 +106,11 @@ function urlsOf(servers: ClientOptions["servers"]): readonly string[] {
  * `undefined` of a missing setting, is not a path.
  */
 function urlOf(server: unknown): string {
+  const base = /^([./]|[\w-]+\/|ws\b(?![:.]))/.test(String(server)) ? (globalThis.location?.href ?? noPage) : undefined;
+  if (base === noPage) return noPage;
   let text = "";
   try {
-    text = new URL(String(server), /^([./]|[\w-]+\/|ws\b(?![:.]))/.test(String(server)) ? globalThis.location?.href : undefined).href.replace(/^http/, "ws").replace(/#.*$/, "");
+    text = new URL(String(server), base).href.replace(/^http/, "ws").replace(/#.*$/, "");
   } catch {
     // It is none.
   }

@@ -35,7 +35,7 @@ export function StatuswireProvider(props: SiteOptions & { readonly children?: Re
   return createElement(Context.Provider, { value: site }, props.children);
 }
 
-/** The newest statuses of a conversation: bounded, filtered, held still. */
+/** The newest statuses of a conversation: live, with older ones on request. */
 export function useStatuses<M = Metadata>(conversation: string | undefined, options: TimelineOptions = {}): Timeline<M> {
   const site = useSite();
   const timeline = useMemo(() => new TimelineStore<M>(site, conversation), [site, conversation]);
@@ -63,10 +63,14 @@ export const usePresence = (conversation: string | undefined): Members => useSto
 /** Whether there is a connection, and why not. */
 export const useConnection = (): Connection => useStore(connectionOf(useSite()));
 
-/** What was published, page by page. */
+const neverChanges = () => (): void => {};
+
+/** A snapshot of what was published, page by page. For a list that stays live, use `useStatuses`. */
 export function useHistory<M = Metadata>(conversation: string | undefined, options?: PagesOptions): HistoryPages<M> {
   const [kept] = useState(keepSince);
-  return useStore(pagesOf<M>(useSite(), conversation, kept(options)));
+  // `kept` reads the clock, which a prerender must not do.
+  const isOnServer = useSyncExternalStore(neverChanges, () => false, () => true);
+  return useStore(pagesOf<M>(useSite(), conversation, isOnServer ? options : kept(options)));
 }
 
 /**

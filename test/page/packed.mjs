@@ -74,6 +74,48 @@ class Project {
   }
 }
 
+/** A page of Next.js that uses all that the package has for pages. */
+const everything = `"use client";
+import { useState } from "react";
+import { createClient } from "@statuswire/client";
+import { StatuswireAgent } from "@statuswire/client/ag-ui";
+import { chatTransport } from "@statuswire/client/ai";
+import "@statuswire/client/ai/shared";
+import { createDevtools } from "@statuswire/client/devtools";
+import "@statuswire/client/element";
+import { httpFallback } from "@statuswire/client/http";
+import * as hooks from "@statuswire/client/react";
+import { useSharedChat } from "@statuswire/client/react/ai";
+import { useRun, useRuns } from "@statuswire/client/react/runs";
+import { runsOf } from "@statuswire/client/runs";
+import { sharedWebSocket } from "@statuswire/client/shared";
+import { getToken } from "../token.js";
+
+const send = async () => {};
+const client = createClient({ servers: "/ws", token: getToken, WebSocket: sharedWebSocket({ WebSocket: httpFallback() }) });
+runsOf(client, "demo");
+
+function Hooks({ name }) {
+  for (const hook of ["useStatuses", "useLatest", "useProgress", "useProgressState", "usePresence", "useHistory"]) hooks[hook]("demo");
+  hooks.useHistory("demo", { since: new Date(0) });
+  hooks.useConversations();
+  useRun("demo", useRuns("demo", { states: ["running", "waiting"] }).runs[0]?.id);
+  useSharedChat({ id: "demo", send });
+  useState(() => [chatTransport({ client, send }), new StatuswireAgent({ client, threadId: "demo", send }), createDevtools()]);
+  return <><p id={name}>{hooks.useConnection().state}</p><hooks.StatuswireDevtools /></>;
+}
+
+export default function Page() {
+  const [own] = useState(() => createClient({ servers: "/ws", token: getToken }));
+  return <>
+    <hooks.StatuswireProvider servers="/ws" token={getToken}><Hooks name="options" /></hooks.StatuswireProvider>
+    <hooks.StatuswireProvider client={client}><Hooks name="module" /></hooks.StatuswireProvider>
+    <hooks.StatuswireProvider client={own}><Hooks name="state" /></hooks.StatuswireProvider>
+    <statuswire-run />
+  </>;
+}
+`;
+
 describe("a timeline, as it is shipped", () => {
   let browser;
   before(async () => (browser = await launch()));
@@ -108,7 +150,7 @@ describe("a timeline, as it is shipped", () => {
     });
   }
 
-  test("by Next.js, which draws it on the server too, and with a server elsewhere", { timeout }, async (t) => {
+  test("by Next.js, which prerenders it and every hook, and with a server elsewhere", { timeout }, async (t) => {
     const port = await freePort();
     const server = await Server.start(t, `metrics: http\nallowed_origins: ["http://127.0.0.1:${port}"]\n`, "--demo");
     const files = {
@@ -116,13 +158,19 @@ describe("a timeline, as it is shipped", () => {
       "app/page.jsx": 'import { App } from "./App.jsx";\nexport default function Page() { return <App />; }\n',
       "app/App.jsx": `"use client";\n${(await read("examples", "react", "App.jsx")).replace('"/ws"', JSON.stringify(server.ws))}`,
       "app/token.js": await read("examples", "react", "token.js"),
-      "next.config.mjs": `export default { rewrites: async () => [{ source: "/demo.json", destination: "${server.http}/demo.json" }] };\n`,
+      "app/everything/page.jsx": everything,
+      "next.config.mjs": `export default { cacheComponents: true, rewrites: async () => [{ source: "/demo.json", destination: "${server.http}/demo.json" }] };\n`,
     };
     const { dependencies } = await packages("examples", "react");
-    const project = await Project.create(t, files, { dependencies: { ...dependencies, next: "16.5.2" } });
+    const { ai, "@ai-sdk/react": aiReact } = (await packages("test", "peers")).devDependencies;
+    const { "@ag-ui/client": agUi, rxjs, zod } = (await packages("client")).devDependencies;
+    const peers = { ai, "@ai-sdk/react": aiReact, "@ag-ui/client": agUi, rxjs, zod };
+    const project = await Project.create(t, files, { dependencies: { ...dependencies, ...peers, next: "16.5.3" } });
     await project.run("next", "build");
     const html = await useBuilt(t, "next", server, project, port, ["next", "start", "--hostname", "127.0.0.1"]);
     assert.match(html, /<p role="status">connecting/);
+    const prerendered = await (await fetch(`http://127.0.0.1:${port}/everything`)).text();
+    for (const name of ["options", "module", "state"]) assert.match(prerendered, new RegExp(`<p id="${name}">connecting`));
   });
 });
 
