@@ -34,7 +34,7 @@ export interface RunFilter {
   readonly exclusive?: string | undefined;
   /** Only the steps of this run. */
   readonly parent?: string | number | undefined;
-  /** False omits steps. By default they are listed like other runs. */
+  /** False omits steps. By default they are listed like other runs, except by `useRuns`. */
   readonly steps?: boolean | undefined;
 }
 

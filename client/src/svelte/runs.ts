@@ -2,7 +2,8 @@
 
 import type { RunView } from "../runs/follower.ts";
 import type { RunsOptions, RunsView } from "../runs/list.ts";
-import { runListOf, runOf } from "../stores/runs.ts";
+import { runOf } from "../stores/runs.ts";
+import { shownRunsOf } from "../stores/shown-runs.ts";
 import { type Readable, useStore } from "./site.ts";
 
 export type { Question, Run, RunState, RunSummary } from "../runs/run.ts";
@@ -12,6 +13,9 @@ export type { RunsOptions, RunsView, RunView };
 export const useRun = (conversation: string | undefined, id: string | number | undefined): Readable<RunView> =>
   useStore((site) => runOf(site, conversation, id));
 
-/** The newest runs of a conversation, kept up to date, without their text. */
+/**
+ * The newest runs of a conversation, kept up to date, without their text. Steps need `steps: true` or `parent`,
+ * but waiting steps are listed if `states` has `waiting`.
+ */
 export const useRuns = (conversation: string | undefined, options?: RunsOptions): Readable<RunsView> =>
-  useStore((site) => runListOf(site, conversation, options));
+  useStore((site) => shownRunsOf(site, conversation, options));

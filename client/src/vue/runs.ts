@@ -3,7 +3,8 @@
 import { type MaybeRefOrGetter, type ShallowRef, toValue } from "vue";
 import type { RunView } from "../runs/follower.ts";
 import type { RunsOptions, RunsView } from "../runs/list.ts";
-import { runListOf, runOf } from "../stores/runs.ts";
+import { runOf } from "../stores/runs.ts";
+import { shownRunsOf } from "../stores/shown-runs.ts";
 import { useSite, useStore } from "./site.ts";
 
 export type { Question, Run, RunState, RunSummary } from "../runs/run.ts";
@@ -18,11 +19,14 @@ export function useRun(
   return useStore(() => runOf(site.value, toValue(conversation), toValue(id)));
 }
 
-/** The newest runs of a conversation, kept up to date, without their text. */
+/**
+ * The newest runs of a conversation, kept up to date, without their text. Steps need `steps: true` or `parent`,
+ * but waiting steps are listed if `states` has `waiting`.
+ */
 export function useRuns(
   conversation: MaybeRefOrGetter<string | undefined>,
   options?: MaybeRefOrGetter<RunsOptions>,
 ): Readonly<ShallowRef<RunsView>> {
   const site = useSite();
-  return useStore(() => runListOf(site.value, toValue(conversation), toValue(options)));
+  return useStore(() => shownRunsOf(site.value, toValue(conversation), toValue(options)));
 }
