@@ -39,7 +39,7 @@ export function setStatuswire(options: SiteOptions | Readable<SiteOptions>): voi
 }
 
 /**
- * The newest statuses of a conversation: bounded, filtered, held still. Options that
+ * The newest statuses of a conversation: live, with older ones on request. Options that
  * change are a store: `writable({ … })`, or `toStore(() => ({ … }))` with runes.
  */
 export function useStatuses<M = Metadata>(conversation: string | undefined, options: TimelineOptions | Readable<TimelineOptions> = {}): Readable<Timeline<M>> {
@@ -81,6 +81,6 @@ export const usePresence = (conversation: string | undefined): Readable<Members>
 /** Whether there is a connection, and why not. */
 export const useConnection = (): Readable<Connection> => useStore(connectionOf);
 
-/** What was published, page by page. */
+/** A snapshot of what was published, page by page. For a list that stays live, use `useStatuses`. */
 export const useHistory = <M = Metadata>(conversation: string | undefined, options?: PagesOptions): Readable<HistoryPages<M>> =>
   useStore((site) => pagesOf<M>(site, conversation, options));

@@ -32,7 +32,7 @@ export const createStatuswire = (options: MaybeRefOrGetter<SiteOptions>): Plugin
   },
 });
 
-/** The newest statuses of a conversation: bounded, filtered, held still. */
+/** The newest statuses of a conversation: live, with older ones on request. */
 export function useStatuses<M = Metadata>(conversation: MaybeRefOrGetter<string | undefined>, options: MaybeRefOrGetter<TimelineOptions> = {}): Readonly<ShallowRef<Timeline<M>>> {
   const site = useSite();
   const timeline = computed(() => new TimelineStore<M>(site.value, toValue(conversation)));
@@ -76,7 +76,7 @@ export function useConnection(): Readonly<ShallowRef<Connection>> {
   return useStore(() => connectionOf(site.value));
 }
 
-/** What was published, page by page. */
+/** A snapshot of what was published, page by page. For a list that stays live, use `useStatuses`. */
 export function useHistory<M = Metadata>(conversation: MaybeRefOrGetter<string | undefined>, options?: MaybeRefOrGetter<PagesOptions>): Readonly<ShallowRef<HistoryPages<M>>> {
   const site = useSite();
   return useStore(() => pagesOf<M>(site.value, toValue(conversation), toValue(options)));

@@ -42,7 +42,7 @@ test("Vue draws on a server as if it were connecting", async () => {
       return () => h("p", shown.map(({ value }) => Object.keys(value).length).join(" "));
     },
   };
-  assert.equal(await renderVue(createSSRApp(Page).use(vue.createStatuswire(options))), "<p>6 5 3 2 9</p>");
+  assert.equal(await renderVue(createSSRApp(Page).use(vue.createStatuswire(options))), "<p>9 5 3 2 9</p>");
   const lost = createSSRApp(Page);
   lost.config.warnHandler = () => {};
   await assert.rejects(renderVue(lost), /app\.use\(createStatuswire/);

@@ -24,7 +24,7 @@ function Page() {
 
 function Timeline({ conversation }) {
   const [category, setCategory] = useState("");
-  const { statuses, reason } = useStatuses(conversation, { categories: category ? [category] : undefined, deltas: false, persist: true });
+  const { statuses, reason, hasOlder, loadOlder } = useStatuses(conversation, { categories: category ? [category] : undefined, deltas: false, persist: true });
   const progress = useProgress(conversation);
   const { members } = usePresence(conversation);
   const connection = useConnection();
@@ -36,6 +36,7 @@ function Timeline({ conversation }) {
       <select aria-label="Show" value={category} onChange={(event) => setCategory(event.target.value)}>
         {["", "engine", "tool", "workflow", "progress", "error", "info"].map((name) => <option key={name} value={name}>{name || "all"}</option>)}
       </select>
+      {hasOlder && <button onClick={loadOlder}>Load older</button>}
       <ol>{statuses.map(({ sequence, category, text }) => <li key={sequence}>{category}: {text}</li>)}</ol>
     </>
   );

@@ -17,6 +17,7 @@
 <select bind:value={category} aria-label="Show">
   {#each ["", "engine", "tool", "workflow", "progress", "error", "info"] as name}<option value={name}>{name || "all"}</option>{/each}
 </select>
+{#if $timeline.hasOlder}<button onclick={$timeline.loadOlder}>Load older</button>{/if}
 <ol>
   {#each $timeline.statuses as status (status.sequence)}<li>{status.category}: {status.text}</li>{/each}
 </ol>

@@ -16,6 +16,7 @@ const connection = useConnection();
   <select v-model="category" aria-label="Show">
     <option v-for="name in ['', 'engine', 'tool', 'workflow', 'progress', 'error', 'info']" :key="name" :value="name">{{ name || "all" }}</option>
   </select>
+  <button v-if="timeline.hasOlder" @click="timeline.loadOlder">Load older</button>
   <ol>
     <li v-for="status in timeline.statuses" :key="status.sequence">{{ status.category }}: {{ status.text }}</li>
   </ol>

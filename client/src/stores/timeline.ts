@@ -4,16 +4,19 @@ import type { Truncation } from "../events.ts";
 import { keepPlace, keptPlace, keyOf, type Persist } from "../kept.ts";
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
-import { Backfill } from "./backfill.ts";
+import { Backfill, later, readStretch, type Stretch } from "./backfill.ts";
+import { filterOf, type Floors, whole } from "./coverage.ts";
 import { Following, type Standing } from "./following.ts";
 import { StatusList } from "./list.ts";
+import { isLoss } from "./loss.ts";
+import { Scrollback } from "./scrollback.ts";
 import type { Site } from "./site.ts";
 import { idle, live, type Running, type Store } from "./store.ts";
 
 export interface TimelineOptions {
   /** Only these; default all. A category that comes in brings what it had meanwhile. */
   readonly categories?: readonly string[] | undefined;
-  /** So many at most, and the newest. Default 100. */
+  /** So many at most, and the newest, until `loadOlder` adds as many again. Default 100. */
   readonly limit?: number | undefined;
   /**
    * False leaves out the deltas of runs, and true treats them like any status. By default they are
@@ -36,9 +39,27 @@ export interface Timeline<M> extends Standing {
   readonly unseen: number;
   /** Statuses that nobody can have any more are missing: the last time that this happened. */
   readonly truncated: Truncation | undefined;
+  /** Older statuses than these are stored, or may have expired. */
+  readonly hasOlder: boolean;
+  readonly isLoadingOlder: boolean;
+  /**
+   * Adds `limit` older statuses at the start. From then on, new statuses lengthen the list. Does nothing while it
+   * loads, or if there are none. After a failure, it tries again.
+   */
+  loadOlder(): void;
 }
 
-const nothing: Timeline<never> = { statuses: [], unseen: 0, truncated: undefined, state: "offline", reason: undefined, retry: () => {} };
+const nothing: Timeline<never> = {
+  statuses: [],
+  unseen: 0,
+  truncated: undefined,
+  hasOlder: false,
+  isLoadingOlder: false,
+  loadOlder: () => {},
+  state: "offline",
+  reason: undefined,
+  retry: () => {},
+};
 
 export class TimelineStore<M> implements Store<Timeline<M>> {
   readonly initial: Timeline<M> = nothing;
@@ -46,6 +67,7 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
   readonly subscribe: (listener: () => void) => () => void;
   #options: TimelineOptions;
   #redraw: (() => void) | undefined; // while it runs
+  #scrollback: Scrollback<M> | undefined; // while it runs
   // These outlive a stop: a hidden component unsubscribes, and resumes when it is shown again.
   readonly #list = new StatusList<M>();
   #truncated: Truncation | undefined;
@@ -61,9 +83,16 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
   /** Shows it in another way. The same as before costs nothing. */
   set(options: TimelineOptions): void {
     const isSame = JSON.stringify(options) === JSON.stringify(this.#options);
+    const { categories, deltas } = this.#options;
+    if (filterOf(categories) !== filterOf(options.categories) || deltas !== options.deltas) {
+      this.#scrollback?.stop();
+      this.#list.unpin();
+    }
     this.#options = options;
     if (!isSame) this.#redraw?.();
   }
+
+  readonly #loadOlder = (): void => this.#scrollback?.load();
 
   #start(site: Site, conversation: string, changed: () => void): Running<Timeline<M>> {
     const list = this.#list;
@@ -71,15 +100,54 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
     let { categories } = this.#options;
     let isReady = false; // the subscription has these categories
     const key = keyOf("list", conversation, this.#options.persist);
-    const addStored = (statuses: readonly Status<M>[]): void => {
+    const shown = (): readonly Status<M>[] => list.shown(categories, limit(), this.#options.deltas);
+    const older = (statuses: readonly Status<M>[]): Floors | undefined =>
+      isReady || list.isPinned ? list.older(categories, statuses, this.#options.deltas) : undefined;
+    const addStored = ({ statuses, truncated }: Stretch<M>): void => {
       list.addStored(statuses, limit());
       for (const status of statuses) following.holds(status);
+      this.#truncated = later(this.#truncated, truncated);
     };
-    const backfill = new Backfill<M>(site, conversation, addStored, changed);
+    const backfill = new Backfill<M>(site, conversation, list, addStored, changed);
     const fill = (): void => {
-      if (isReady) backfill.load(categories, limit());
+      if (isReady && !list.isPinned) backfill.load(categories, limit());
     };
-    list.hold(this.#options.paused === true);
+    const scrollback = new Scrollback<M>({
+      pin: () => {
+        const floors = older(shown());
+        if (floors) list.pin(categories, floors);
+        return floors;
+      },
+      read: (before, signal, onWait) => {
+        const query = { categories, limit: limit(), deltas: this.#options.deltas, before, epoch: following.place?.epoch };
+        return readStretch<M>(site, conversation, query, signal, onWait);
+      },
+      take(before, page) {
+        list.extend(categories, before, page.floors);
+        addStored(page);
+      },
+      failed(error) {
+        // A subscription that runs reports the loss itself.
+        if (following.state === "ended" && isLoss(site.client, error)) lose();
+      },
+      changed,
+    });
+    this.#scrollback = scrollback;
+    const clear = (): void => {
+      list.clear();
+      backfill.forget();
+      scrollback.stop();
+    };
+    const lose = (): void => {
+      isReady = false;
+      this.#truncated = undefined;
+      clear();
+    };
+    const hold = (): void => {
+      list.hold(this.#options.paused === true);
+      list.trim(limit());
+    };
+    hold();
     const following: Following<M> = new Following<M>(site, conversation, categories, {
       onStatus(status) {
         list.add(status, limit());
@@ -89,13 +157,14 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
       onTruncated: (truncation) => {
         this.#truncated = truncation;
         if (truncation.reason === "reset") {
-          list.clear();
-          backfill.stop(); // the subscription delivers all of the new data
+          clear();
+          list.cover(categories, whole); // the subscription delivers all of the new data
         }
         changed();
       },
       onDeleted: ({ lastSequence }) => {
         this.#truncated = undefined;
+        scrollback.stop();
         list.deleteUpTo(lastSequence);
         changed();
       },
@@ -104,12 +173,7 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
         list.deleteRun(deletion);
         changed();
       },
-      onLost: () => {
-        isReady = false;
-        this.#truncated = undefined;
-        list.clear();
-        backfill.forget();
-      },
+      onLost: lose,
       onReady() {
         isReady = true;
         fill();
@@ -117,9 +181,9 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
       onLimited: () => backfill.preview(categories, limit()),
       changed,
     }, this.#place ?? keptPlace(key));
-    for (const status of list.shown(undefined, Infinity, true)) following.holds(status);
+    for (const status of list.statuses) following.holds(status);
     this.#redraw = () => {
-      list.hold(this.#options.paused === true);
+      hold();
       const isOther = categories?.join() !== this.#options.categories?.join();
       categories = this.#options.categories;
       if (isOther) {
@@ -139,12 +203,16 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
         keep();
         // It is not live before the stored statuses are there.
         const isFilling = following.state === "live" && (backfill.isLoading || (!isReady && following.reason === undefined));
+        const statuses = shown();
         return {
-          statuses: list.shown(categories, limit(), this.#options.deltas),
+          statuses,
+          hasOlder: older(statuses) !== undefined,
+          isLoadingOlder: scrollback.isLoading,
+          loadOlder: this.#loadOlder,
           unseen: list.unseen(categories, this.#options.deltas),
           truncated: this.#truncated,
           state: isFilling ? "catching up" : following.state,
-          reason: following.reason ?? backfill.reason,
+          reason: following.reason ?? backfill.reason ?? scrollback.reason,
           retry: following.retry,
         };
       },
@@ -152,6 +220,8 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
         this.#place = following.place;
         following.stop();
         backfill.stop();
+        scrollback.stop();
+        this.#scrollback = undefined;
         this.#redraw = undefined;
       },
     };

@@ -4,6 +4,7 @@ import { describe, test } from "node:test";
 import { runsOf } from "../../../client/dist/runs.js";
 import { latestOf } from "../../../client/dist/stores/latest.js";
 import { runOf } from "../../../client/dist/stores/runs.js";
+import { shownRunsOf } from "../../../client/dist/stores/shown-runs.js";
 import { TimelineStore } from "../../../client/dist/stores/timeline.js";
 import { MAY_HANG } from "../until.mjs";
 import { eventually, idsOf, viewersOn } from "./viewer-fixture.mjs";
@@ -113,6 +114,53 @@ describe("steps", { concurrency: true }, () => {
     await live.closed;
     assert.deepEqual(live.current.run.children, { ...counts, running: 0, completed: 1_000 });
   });
+
+  test("useRuns lists a step only if steps are asked for, or while it waits in a list of waiting runs", MAY_HANG, async (t) => {
+    const { c, service, site, mount } = await begin(t);
+    const filters = [{ limit: 1 }, { states: ["waiting"] }, { states: ["running", "waiting"] }, { states: ["waiting"], steps: false }, { steps: true }, { parent: "job" }];
+    const views = filters.map((filter) => mount(shownRunsOf(site, c, filter)));
+    const show = (wanted) => eventually(() => views.every((view) => view().state === "live") && views.map((view) => idsOf(view())).join(" ") === wanted);
+    await service.start("job");
+    const step = await service.start("s", { parent: "job" });
+    await show("job  job  s,job s");
+    await step.ask("q", "Go on?");
+    await show("job s s,job  s,job s");
+    await step.withdraw("q");
+    await show("job  job  s,job s");
+  });
+
+  for (const deltas of [undefined, true, false]) {
+    test(`a timeline with deltas: ${deltas} has no hole after a run's deletion, and loads all that is older`, MAY_HANG, async (t) => {
+      const { c, service, site, mount, client, deleteRun } = await begin(t);
+      await service.publish("error", "first");
+      const view = mount(new TimelineStore(site, c, { limit: 4, deltas }));
+      await eventually(() => view().state === "live");
+      for (const id of ["kept", "gone"]) {
+        const run = await service.start(id);
+        for (let i = 0; i < (id === "kept" ? 9 : 3); i++) {
+          await run.publish("tool", `${id} ${i}`);
+          await run.append("answer", `${i}`, "tool");
+        }
+        await run.end("completed");
+      }
+      await deleteRun("gone");
+      const stored = await Array.fromAsync(client.conversation(c).history({ deltas: deltas !== false }));
+      await eventually(() => view().statuses.at(-1)?.sequence === stored.at(-1).sequence);
+      const sequencesOf = (statuses, isDelta) => statuses.filter(({ append }) => (append !== undefined) === isDelta).map(({ sequence }) => sequence);
+      for (;;) {
+        for (const isDelta of [false, true]) {
+          const [shown, all] = [sequencesOf(view().statuses, isDelta), sequencesOf(stored, isDelta)];
+          assert.deepEqual(shown, all.slice(all.length - shown.length));
+        }
+        if (!view().hasOlder) break;
+        view().loadOlder();
+        await eventually(() => !view().isLoadingOlder);
+      }
+      assert.equal(view().statuses.length, stored.length);
+      await deleteRun("kept");
+      await eventually(() => view().statuses.filter(({ category }) => category !== "workflow").length === 1);
+    });
+  }
 
   test("a mounted store counts the steps that end after their parent", MAY_HANG, async (t) => {
     const { c, service, site, mount } = await begin(t);

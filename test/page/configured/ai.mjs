@@ -330,7 +330,21 @@ test("the how-to has streaming, approval and cancel in at most 40 lines", slow, 
   assert.deepEqual(await Promise.all([approved.exited, cancelled.exited]), [[0, null], [0, null]]);
 });
 
-test("the React how-to shows statuses and a run, and answers its question", slow, async (t) => {
+const jobWithSteps = `
+  import { createPublisher } from "@statuswire/client/server";
+  const publisher = createPublisher({ url: "http://127.0.0.1:8080", token: process.env.TOKEN });
+  await publisher.job("demo", "release", async (job) => {
+    job.part("answer").write("Built. ");
+    await job.step("build", async (step) => {
+      for (let i = 0; i < 120; i++) await publisher.publish("demo", { category: "tool", text: "File " + i });
+      step.part("answer").write("A step's own text.");
+    });
+    const value = await job.step("ship", async (step) => (await step.ask("Ship it?", { options: ["ship", "hold"] })).value);
+    const last = await job.ask("Announce it?", { options: ["announce", "hush"] });
+    job.part("answer").write(value + ", " + last.value);
+  });`;
+
+test("the React how-to shows statuses and a job, answers its and its steps' questions, and loads older statuses", slow, async (t) => {
   const [, app] = /```jsx\n([^]*?)```/.exec(await readFile(join(root, "docs", "how-to", "use-react.md"), "utf8"));
   const [agent] = await snippetsOf("docs", "how-to", "use-javascript.md");
   await server.run("conversation", "create", "demo", "--owner", "alice");
@@ -338,6 +352,7 @@ test("the React how-to shows statuses and a run, and answers its question", slow
     ...siteFiles(await freePort()),
     "App.jsx": app,
     "agent.mjs": agent.replace('job("agent"', 'job("demo"'),
+    "steps.mjs": jobWithSteps,
     "token.js": "export const getToken = () => import.meta.env.VITE_TOKEN;",
     "page.js": `
       import { createElement } from "react";
@@ -350,4 +365,17 @@ test("the React how-to shows statuses and a run, and answers its question", slow
   await page.getByRole("button", { name: "yes" }).click();
   await sees(page, "p", /^All checks have passed\. Deployed for alice\.$/);
   await sees(page, "li:last-child", /^Run completed$/);
+  const first = await page.locator("li").first().textContent();
+
+  start(t, folder, ["steps.mjs"], { TOKEN: serviceToken });
+  await sees(page, "legend", /^Ship it\?$/);
+  await page.reload();
+  await sees(page, "p", /^Built\. $/);
+  await page.getByRole("button", { name: "Load older" }).click();
+  await page.getByRole("button", { name: "Load older" }).waitFor({ state: "detached" });
+  for (const name of ["ship", "announce"]) await page.getByRole("button", { name }).click();
+  await sees(page, "p", /^Built\. ship, announce$/);
+  await sees(page, "li:last-child", /^Run completed$/);
+  const texts = await page.locator("li").allTextContents();
+  assert.deepEqual([texts[0], texts.filter((text) => text.startsWith("File ")).length], [first, 120]);
 });
