@@ -68,7 +68,7 @@ func (a *actor) reloadInAnswer(c *conversation) {
 	a.mu.Lock()
 	answer.completed = a.now()
 	a.mu.Unlock()
-	a.awaitAnswerPage(ctx, second, func(p *answerPage) bool { return p.state != "" || a.mayMissAnswer(answer, p) })
+	a.awaitAnswerPage(ctx, second, func(p *answerPage) bool { return p.state != "" })
 	a.log(c.id, "%s has ended", answer.name)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -106,9 +106,6 @@ func (w *world) openAnswerPage(ctx context.Context, answer *answer, function str
 			w.trace("a page of %s reports %s", answer.name, encode(r))
 		} else {
 			p.texts = append(p.texts, r.Text)
-		}
-		if r.Ready {
-			p.startedOver = w.now()
 		}
 		if r.Ended != "" {
 			p.state = r.Ended

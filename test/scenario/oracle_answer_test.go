@@ -21,9 +21,8 @@ type answer struct {
 
 // answerPage is what one page load has shown of an answer.
 type answerPage struct {
-	texts       []string
-	state       string // "" until it shows that the run has ended
-	startedOver moment // when a plain page last began with the history
+	texts []string
+	state string // "" until it shows that the run has ended
 }
 
 // checkAnswer requires that no page ever shows a text with a hole, and that the last one ends with all of it.
@@ -39,7 +38,6 @@ func (r *record) checkAnswer(a *answer) (problem string) {
 	}
 	last := a.pages[len(a.pages)-1]
 	switch {
-	case last.state == "" && r.mayMissAnswer(a, last):
 	case last.state != string(status.RunCompleted):
 		return fmt.Sprintf("has completed, but its page shows the state %q", last.state)
 	case shown != a.text:
@@ -48,28 +46,19 @@ func (r *record) checkAnswer(a *answer) (problem string) {
 	return ""
 }
 
-// mayMissAnswer reports whether the page has started over when retention may have removed the run's
-// statuses. A plain page learns of runs only from those.
-func (r *record) mayMissAnswer(a *answer, p *answerPage) bool {
-	return r.expires && p.startedOver > a.completed
-}
-
 func TestOracleFindsCutAnswers(t *testing.T) {
 	for _, c := range []struct {
-		name    string
-		page    answerPage
-		expires bool
-		want    string // part of the problem; "" for none
+		name string
+		page answerPage
+		want string // part of the problem; "" for none
 	}{
-		{"the whole text", answerPage{texts: []string{"a b ", "a b c "}, state: "completed"}, false, ""},
-		{"the start is cut for a while", answerPage{texts: []string{"b ", "a b c "}, state: "completed"}, false, `has shown "b "`},
-		{"a word twice", answerPage{texts: []string{"a b b c "}, state: "completed"}, false, "has shown"},
-		{"the end is cut", answerPage{texts: []string{"a b "}, state: "completed"}, false, "ends with"},
-		{"no end", answerPage{texts: []string{"a b c "}}, true, "shows the state"},
-		{"a late start", answerPage{startedOver: time.Minute}, false, "shows the state"},
-		{"a late start after retention", answerPage{startedOver: time.Minute}, true, ""},
+		{"the whole text", answerPage{texts: []string{"a b ", "a b c "}, state: "completed"}, ""},
+		{"the start is cut for a while", answerPage{texts: []string{"b ", "a b c "}, state: "completed"}, `has shown "b "`},
+		{"a word twice", answerPage{texts: []string{"a b b c "}, state: "completed"}, "has shown"},
+		{"the end is cut", answerPage{texts: []string{"a b "}, state: "completed"}, "ends with"},
+		{"no end", answerPage{texts: []string{"a b c "}}, "shows the state"},
 	} {
-		r := record{expires: c.expires}
+		var r record
 		got := r.checkAnswer(&answer{text: "a b c ", completed: time.Second, pages: []*answerPage{{texts: []string{"a "}}, &c.page}})
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
