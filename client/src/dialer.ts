@@ -71,7 +71,7 @@ export class Dialer implements Source {
     const link = this.#link;
     if (urls.includes(noPage)) {
       await Promise.resolve(); // `start` tells nobody anything
-      return link.close(new RequestError("bad_request", "servers is a path, which needs a page: expected wss://host"));
+      return link.close(new RequestError("bad_request", "a path needs a page: expected wss://host"));
     }
     let attempt = 0;
     let hasLoggedIn = false;
