@@ -9,7 +9,8 @@ import { type Conversations, conversationsOf } from "./stores/conversations.ts";
 import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
 import { keepSince, type HistoryPages, type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
-import { Site, type SiteOptions } from "./stores/site.ts";
+import { ProviderSite } from "./stores/provider.ts";
+import type { SiteOptions } from "./stores/site.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
 
@@ -26,7 +27,7 @@ export function StatuswireProvider(props: SiteOptions & { readonly children?: Re
     const { children: _children, ...rest } = props;
     return rest;
   }, [props]);
-  const [kept, keep] = useState(() => new Site(options));
+  const [kept, keep] = useState(() => new ProviderSite(options));
   // During the render, so that no child shows the previous user's statuses.
   const site = kept.orNext(options);
   if (site !== kept) keep(site);

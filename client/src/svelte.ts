@@ -8,7 +8,8 @@ import { type Conversations, conversationsOf } from "./stores/conversations.ts";
 import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
 import { type HistoryPages, type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
-import { Site, type SiteOptions } from "./stores/site.ts";
+import { ProviderSite } from "./stores/provider.ts";
+import type { SiteOptions } from "./stores/site.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
 import { key, type Readable, useStore } from "./svelte/site.ts";
@@ -22,7 +23,7 @@ export type { Connection, Conversations, HistoryPages, Latest, Members, Pages, P
  * the stores start over.
  */
 export function setStatuswire(options: SiteOptions | Readable<SiteOptions>): void {
-  let site = new Site("subscribe" in options ? get(options) : options);
+  let site = new ProviderSite("subscribe" in options ? get(options) : options);
   const sites = writable(site);
   const update = (now?: SiteOptions): void => {
     const next = site.next(now);

@@ -6,7 +6,8 @@ import { type Conversations, conversationsOf } from "./stores/conversations.ts";
 import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
 import { type HistoryPages, type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
-import { Site, type SiteOptions } from "./stores/site.ts";
+import { ProviderSite } from "./stores/provider.ts";
+import type { SiteOptions } from "./stores/site.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
 import { key, useSite, useStore } from "./vue/site.ts";
@@ -21,7 +22,7 @@ export type { Connection, Conversations, HistoryPages, Latest, Members, Pages, P
  */
 export const createStatuswire = (options: MaybeRefOrGetter<SiteOptions>): Plugin => ({
   install(app: App) {
-    const site = shallowRef(new Site(toValue(options)));
+    const site = shallowRef(new ProviderSite(toValue(options)));
     const mayChange = isRef(options) || isReactive(options) || typeof options === "function";
     // A second reading shows whether the options keep their token function.
     site.value.update(mayChange ? { ...toValue(options) } : toValue(options));

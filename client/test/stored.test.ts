@@ -6,6 +6,7 @@ import { type Client, createClient, type HistoryOptions, RequestError, type WebS
 import { latestOf } from "../src/stores/latest.ts";
 import { membersOf } from "../src/stores/members.ts";
 import { pagesOf } from "../src/stores/pages.ts";
+import { ProviderSite } from "../src/stores/provider.ts";
 import { Site } from "../src/stores/site.ts";
 import type { Store } from "../src/stores/store.ts";
 import { type TimelineOptions, TimelineStore } from "../src/stores/timeline.ts";
@@ -217,11 +218,11 @@ for (const feed of ["a feed", "no feed"]) {
 }
 
 test("another client, server or opaque token string needs another site, and another token function does not", () => {
-  const site = new Site({ servers: ["/ws"], token: () => "a" });
+  const site = new ProviderSite({ servers: ["/ws"], token: () => "a" });
   assert.equal(site.next({ servers: ["/ws"], token: () => "b" }), site);
   assert.ok(!site.fits({ servers: "/other", token: () => "a" }));
   assert.ok(!site.fits({ client: {} as Client }));
-  assert.ok(!new Site({ servers: "/ws", token: "alice" }).fits({ servers: "/ws", token: "bob" }));
+  assert.ok(!new ProviderSite({ servers: "/ws", token: "alice" }).fits({ servers: "/ws", token: "bob" }));
 });
 
 test("a client ends when the server finds another user in its new token", async (t) => {

@@ -5,6 +5,7 @@ import { connectionOf } from "../src/stores/connection.ts";
 import { latestOf } from "../src/stores/latest.ts";
 import { membersOf } from "../src/stores/members.ts";
 import { keepSince, pagesOf } from "../src/stores/pages.ts";
+import { ProviderSite } from "../src/stores/provider.ts";
 import { Site } from "../src/stores/site.ts";
 import { live, type Store } from "../src/stores/store.ts";
 import { TimelineStore } from "../src/stores/timeline.ts";
@@ -166,7 +167,7 @@ test("an interface has one client, made when it is needed, closed after it has g
   }
   const asked: string[] = [];
   const options = { servers: "wss://a.example", WebSocket: Socket };
-  const site = new Site({ ...options, token: () => (asked.push("old"), "token") });
+  const site = new ProviderSite({ ...options, token: () => (asked.push("old"), "token") });
   const stay = site.hold();
   stay();
   const leave = site.hold();
