@@ -4,8 +4,9 @@ import type { UIMessage } from "ai";
 import { hasEnded, type Run } from "../runs/run.ts";
 import { isChanges, isEditId, namesMessage, withChanges } from "../turns/changes.ts";
 import type { TurnsView } from "../turns/follower.ts";
-import { errorOf, inputPart } from "../turns/turn.ts";
+import { approvalRunOf, errorOf, inputPart } from "../turns/turn.ts";
 import { Answer } from "./answer.ts";
+import { toolPartsOf } from "./approvals.ts";
 import { concluded, withDecisions } from "./parts.ts";
 import { requestOf, type StoredRequest } from "./replay.ts";
 
@@ -81,6 +82,7 @@ export class Transcript<M extends UIMessage> {
       const index = indexOf(message);
       if (index >= 0 && (sent === undefined || index === messages.length - 1)) messages[index] = withDecisions(message);
       else if (isMissing) messages.push(withDecisions(message));
+      if (approvalRunOf(run) !== undefined) messages = this.#withSequel(messages);
     }
     const mayContinue =
       last === undefined ||
@@ -94,6 +96,19 @@ export class Transcript<M extends UIMessage> {
       error: last && (errorOf(last) ?? this.#entries.get(last.id)?.answer.error),
       needsEarlier,
     };
+  }
+
+  /**
+   * A turn that asked for approvals is kept with its approval run, and may outlast the turns after it.
+   * So the saved messages that follow its answer stay, unless this page has seen their deletion.
+   */
+  #withSequel(messages: UIMessage[]): UIMessage[] {
+    const index = this.#history.findLastIndex(({ id }) => id === messages.at(-1)?.id);
+    const sequel = index < 0 ? [] : this.#history.slice(index);
+    const isWaiting = toolPartsOf(sequel[0]).some(({ state }) => String(state).startsWith("approval-"));
+    const hasDeletion = [...this.#entries.keys()].some((id) => !this.#turns.some((turn) => turn.id === id));
+    if (sequel.length === 0 || hasDeletion || (sequel.length === 1 && isWaiting)) return messages;
+    return [...messages.slice(0, -1), ...sequel];
   }
 
   /** What an edit leaves if its message is older than every turn here: the turns all came after that message. */

@@ -81,6 +81,20 @@ describe("a chat", { concurrency: true }, () => {
     assert.deepEqual(room.saved.map(lineOf), ["slowly now", "slowly.now."]);
   });
 
+  test("shows the saved messages after a turn that has outlasted the later ones", MAY_HANG, async (t) => {
+    const room = await Room.create(t, { saves: "list" });
+    const first = await open(room);
+    await first.chat.sendMessage({ text: "refund" });
+    await first.decide(true);
+    await first.shows(refunded);
+    await first.chat.sendMessage({ text: "two" });
+    first.shared.close();
+    // For a moment, expiry leaves only the turn that asked.
+    for (const { id } of (await room.publisher.listRuns(room.id)).runs.slice(0, -1)) await room.server.run("run", "delete", room.id, id);
+    await (await open(room)).chat.sendMessage({ text: "last" });
+    assert.deepEqual([room.saved.map(lineOf), room.refunds], [[...refunded, "two", "two.", "last", "last."], 1]);
+  });
+
   test("that has slept and missed nothing goes on after its turns have expired", MAY_HANG, async (t) => {
     const room = await Room.create(t, { on: brief, saves: "list" });
     const laptop = await open(room);
