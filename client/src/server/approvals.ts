@@ -37,7 +37,7 @@ export interface AskingOptions extends Pick<RunOptions, "title" | "controllers">
 const maxMetadataBytes = 1_024;
 /** Answers that run side by side may ask at the same moment. */
 const maxTries = 10;
-/** After the last answer or a cancel, the run ends by this timeout unless a turn ends it first. */
+/** Until the run is released. It then waits in the queue, also after its last answer, until a turn ends it. */
 const timeoutMillis = 10_000;
 
 export const notStored = "The approvals could not be stored.";
@@ -123,6 +123,8 @@ async function ask(
     title,
     controllers,
     timeoutMillis,
+    attempt: 1, // so that the release queues the run
+    queueTimeout: "30d",
     metadata,
   });
   try {

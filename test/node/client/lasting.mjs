@@ -197,6 +197,16 @@ describe("an approval during an outage of the back end", { concurrency: true }, 
     await room.converges([], refunded);
   });
 
+  test("keeps its run open after the last tab has closed, so that it does not expire", MAY_HANG, async (t) => {
+    const { room, tab, decided } = await approve(t);
+    await decided;
+    await tab.client.close();
+    const [approvals] = (await room.publisher.listRuns(room.id)).runs;
+    assert.deepEqual([approvals.state, approvals.queued], ["running", true]);
+    room.isDown = false;
+    await room.converges([], refunded);
+  });
+
   test("is withdrawn by Stop", MAY_HANG, async (t) => {
     const { room, tab } = await approve(t);
     await eventually(() => tab.chat.error);

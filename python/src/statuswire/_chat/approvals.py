@@ -105,7 +105,9 @@ async def _start_holder(
         exclusive=LABEL,
         title=origin.title,
         controllers=controllers,
-        timeout=10,  # ends the run after its last answer or a cancel, unless a turn does so first
+        timeout=10,
+        attempt=1,  # so that the release queues the run, where an answer waits for its turn
+        queue_timeout="30d",
         metadata=metadata,
     )
     return await _starts.start(session, origin.conversation, settings_of(RunOptions, options), began=began)
@@ -118,7 +120,7 @@ async def _ask(holder: Worker, approvals: list[Approval], turn: Worker | None) -
             for id, text, options, metadata, _ in approvals:
                 await questions.ask_without_waiting(id, question_of(text, options, "30d", metadata))
         holder.stopped_by_cancel = bool((turn and (turn.notice_cancel() or turn.reason)) or holder.reason)
-        await (holder.end() if holder.stopped_by_cancel else holder.leave())
+        await (holder.end() if holder.stopped_by_cancel else holder.release(questions.restore))
     except StatuswireError:
         with suppress(StatuswireError):
             await holder.end(error="The approvals could not be stored.")
