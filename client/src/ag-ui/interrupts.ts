@@ -5,7 +5,7 @@ import { bad } from "../checks.ts";
 import { hasCode } from "../runs/codes.ts";
 import { canRestart, entryOf, type Question, type Run } from "../runs/run.ts";
 import type { TurnFollower, TurnsView } from "../turns/follower.ts";
-import { approvalRunOf, inputOf, isAnswer, refusalOf } from "../turns/turn.ts";
+import { approvalRunOf, inputOf, isAnswer, neverBegan, refusalOf } from "../turns/turn.ts";
 import {
   answerOf,
   exactAnswerOf,
@@ -36,7 +36,8 @@ export function pendingOf(view: TurnsView): Record<string, unknown>[] {
       toolCallId: metadata.tool_call,
     }));
   }
-  const asking = turns.findLast((turn) => !canRestart(turn) || listOf(inputOf(turn)?.resume).length === 0);
+  const begun = turns.filter((turn) => !neverBegan(turn));
+  const asking = begun.findLast((turn) => !canRestart(turn) || listOf(inputOf(turn)?.resume).length === 0);
   return asking?.state === "completed" && !asking.cancelRequested ? interruptsOf(finishOf(asking)) : [];
 }
 

@@ -8,7 +8,16 @@ import { hasCode } from "../runs/codes.ts";
 import { checkId } from "../runs/ids.ts";
 import { hasEnded } from "../runs/run.ts";
 import { recordOf } from "../turns/records.ts";
-import { approvalLabel, inputPart, isTurnRefusal, newRunId, previewPart, refusalOf, turnLabel } from "../turns/turn.ts";
+import {
+  approvalLabel,
+  inputPart,
+  isTurnRefusal,
+  neverBegan,
+  newRunId,
+  previewPart,
+  refusalOf,
+  turnLabel,
+} from "../turns/turn.ts";
 import {
   type Approval,
   askAgain,
@@ -193,9 +202,14 @@ export function refuseTakeover(run: StoredRun | undefined, attempt: RunOptions["
   }
 }
 
-export async function find(publisher: Publisher, conversation: string, id: string): Promise<StoredRun | undefined> {
+export async function find(
+  publisher: Publisher,
+  conversation: string,
+  id: string,
+  parts = false,
+): Promise<StoredRun | undefined> {
   return publisher
-    .getRun(conversation, id, { parts: false })
+    .getRun(conversation, id, { parts })
     .catch((error: unknown) => (hasCode(error, "run_not_found") ? undefined : Promise.reject(error)));
 }
 
@@ -211,7 +225,7 @@ async function admit(publisher: Publisher, conversation: string, options: TurnOp
   if (listed !== undefined && !awaitsStop && !hasEnded(listed.state)) throw refusalOf("turn_in_progress");
   const newest = listed && (await ended(publisher, conversation, listed.id));
   if (!hasClaims(options) && after === undefined) return newest?.id ?? null;
-  const records = { turn: newest, asked: await newestApprovals(publisher, conversation) };
+  const records = { turn: await lastBegun(publisher, newest), asked: await newestApprovals(publisher, conversation) };
   const approvals = currentApprovals(records);
   if (!(await areValid(options, records))) {
     const mayAskAgain =
@@ -252,9 +266,22 @@ async function admitAgain(publisher: Publisher, known: StoredRun, options: TurnO
   const [turn, asked] = await Promise.all(
     [turnLabel, approvalLabel].map((label) => newestBefore(publisher, conversation, label, id)),
   );
-  if (isControlled(options, { turn, asked }) && !(await areValid(options, { turn, asked }))) {
+  const records = { turn: await lastBegun(publisher, turn), asked };
+  if (isControlled(options, records) && !(await areValid(options, records))) {
     throw refusalOf("turn_outdated");
   }
+}
+
+/** The turn, or the newest one before it if it never began. A turn whose text cannot be read may have begun. */
+async function lastBegun(publisher: Publisher, turn: StoredRun | undefined): Promise<StoredRun | undefined> {
+  if (turn?.state !== "timed_out") return turn;
+  const { conversation } = turn;
+  const { runs } = await publisher.listRuns(conversation, { exclusive: turnLabel, limit: 10 });
+  for (const { id } of runs.filter(({ startedAt }) => startedAt <= turn.startedAt)) {
+    const run = await find(publisher, conversation, id, true);
+    if (run === undefined || !neverBegan(run)) return run ?? turn;
+  }
+  return turn;
 }
 
 /** The newest run with the label that is neither this turn nor one of its approval runs. */

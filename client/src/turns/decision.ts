@@ -37,8 +37,7 @@ export async function carryOut(
   send: (turn: { runId: string; after: string | null }) => Promise<unknown>,
   startMillis: number,
 ): Promise<void> {
-  const { newest, approvals } = turns.view;
-  const after = newest?.id ?? null;
+  const { approvals } = turns.view;
   const over = new AbortController();
   const { signal } = over;
   const isOver = (view: TurnsView): boolean =>
@@ -48,6 +47,7 @@ export async function carryOut(
     await pause(retryMillis(attempt, undefined), signal);
     if (signal.aborted) break;
     const runId = newRunId();
+    const after = turns.view.newest?.id ?? null;
     const request = { runId, after, hasDecisions: true, send: () => send({ runId, after }), startMillis, signal };
     await requestTurn(turns, request).catch(() => {}); // nobody is there to see it
   }

@@ -11,7 +11,7 @@ import { hasEnded, isDeletion, revOf, type Run, type RunSummary } from "../runs/
 import { type Host, Tracker } from "../runs/tracker.ts";
 import type { Status } from "../status.ts";
 import type { Standing } from "../stores/following.ts";
-import { approvalLabel, isCurrent, isRequested, turnLabel } from "./turn.ts";
+import { approvalLabel, isCurrent, isRequested, neverBegan, turnLabel } from "./turn.ts";
 
 export interface TurnsOptions {
   /** `metadata.format` of the turns to show. */
@@ -98,7 +98,12 @@ export class TurnFollower extends Tracker {
     const turns = runs.filter((run) => this.#isShown(run));
     const newest = runs.findLast(({ exclusive }) => exclusive === turnLabel);
     const asked = runs.findLast(({ exclusive }) => exclusive === approvalLabel);
-    const approvals = asked && isCurrent(asked, newest) && isCurrent(asked, turns.at(-1)) ? asked : undefined;
+    const begun = runs.filter((run) => !neverBegan(run));
+    const latest = [
+      begun.findLast(({ exclusive }) => exclusive === turnLabel),
+      begun.findLast((run) => this.#isShown(run)),
+    ];
+    const approvals = asked && latest.every((turn) => isCurrent(asked, turn)) ? asked : undefined;
     this.#hasLoaded ||= !this.isLoading && [...this.#followers.values()].every(({ view }) => view.run !== undefined);
     return {
       turns,

@@ -67,6 +67,13 @@ export const isCurrent = ({ metadata, startedAt }: Started, newest: Started | un
   newest === undefined ||
   (metadata.turn === newest.id ? metadata.attempt === newest.attempt : startedAt > newest.startedAt);
 
+/**
+ * Whether a turn's worker died before it stored the input, and so before it called the agent.
+ * Such a turn has acted on no decision, and supersedes no approval run.
+ */
+export const neverBegan = ({ state, cancelRequested, attempt, parts }: Omit<Run, "canControl">): boolean =>
+  state === "timed_out" && !cancelRequested && attempt === 1 && Object.keys(parts).length === 0;
+
 const refusals = {
   turn_in_progress: "Another answer is in progress in this chat. Wait for it or stop it, then send again.",
   turn_outdated: "The chat has moved on since this was sent. Check the latest messages, then send again.",

@@ -212,6 +212,19 @@ describe("nothing is lost", { concurrency: 4 }, () => {
     assert.equal(room.calls.length, 2);
   });
 
+  test("to a worker that dies before it stores an answer's request", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const die = async ({ runId }) => (await publisher.startRun(room.id, { id: runId, exclusive: "chat", timeout: "300ms", metadata: { format: "ag-ui" } })).release();
+    const backEnds = [room.send, die, room.send];
+    const tab = await room.connected("alice", { send: (request) => backEnds.shift()(request) });
+    await room.turn(tab, "refund", asking);
+    await tab.runAgent(resume({ approved: true }));
+    const resumed = await room.call(2);
+    resumed.emit(text("b", "done"), finished);
+    await room.agree([tab], "refund|[call]|done");
+    assert.deepEqual(resumed.request.input.resume, resume({ approved: true }).resume);
+  });
+
   for (const leaves of [false, true]) {
     test(`when the back end is down at an answer${leaves ? ", and the user leaves" : ""}`, MAY_HANG, async (t) => {
       const room = await Room.create(t);

@@ -207,6 +207,20 @@ describe("an approval during an outage of the back end", { concurrency: true }, 
     await room.converges([], refunded);
   });
 
+  for (const isControlled of [false, true]) {
+    test(`outlasts a worker that dies before it stores the request${isControlled ? ", with controllers" : ""}`, MAY_HANG, async (t) => {
+      const room = await Room.create(t);
+      if (isControlled) room.run = { controllers: [room.user("alice")] };
+      const die = async ({ runId }) => (await room.publisher.startRun(room.id, { id: runId, exclusive: "chat", timeout: "300ms", metadata: { format: "ai-sdk" } })).release();
+      const backEnds = [room.send, die, room.send];
+      const tab = await room.shared("alice", { send: (request) => backEnds.shift()(request) });
+      await tab.chat.sendMessage({ text: "refund" });
+      await tab.decide(true);
+      await room.converges([tab], refunded);
+      assert.equal(room.refunds, 1);
+    });
+  }
+
   test("is withdrawn by Stop", MAY_HANG, async (t) => {
     const { room, tab } = await approve(t);
     await eventually(() => tab.chat.error);

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
 import { WebSocket } from "ws";
-import { MAY_HANG } from "../until.mjs";
+import { MAY_HANG, until } from "../until.mjs";
 import { newProject, root } from "./peers.mjs";
 import { Server } from "./statuswire.mjs";
 
@@ -181,4 +181,16 @@ test("both libraries add a turn to saved messages in the same way", MAY_HANG, as
   const env = { ...process.env, PYTHONPATH: join(root, "python", "src") };
   const { stdout } = await promisify(execFile)(process.env.STATUSWIRE_PYTHON ?? "/usr/bin/python3", ["-c", script, JSON.stringify(calls)], { env });
   assert.deepEqual(JSON.parse(stdout), JSON.parse(JSON.stringify(results)));
+});
+
+test("Python accepts a decision after a turn that never began", MAY_HANG, async () => {
+  const id = await server.newConversation("alice");
+  const call = { toolCallId: "t", input: {} };
+  await inPython("chat", id, chatRequest(), [{ ...call, type: "tool-input-available", toolName: "refund" }, { type: "tool-approval-request", toolCallId: "t", approvalId: "a" }]);
+  assert.equal((await publisher.listRuns(id, { exclusive: "chat-approval" })).runs[0].queued, true);
+  await (await publisher.startRun(id, { id: "dead", exclusive: "chat", timeout: "100ms" })).release();
+  await until(async () => (await publisher.getRun(id, "dead")).endedAt, "the timeout", MAY_HANG.timeout);
+  const decided = { id: "m", role: "assistant", parts: [{ ...call, type: "tool-refund", state: "approval-responded", approval: { id: "a", approved: true } }] };
+  await inPython("chat", id, { runId: "next", after: "dead", messages: [decided] }, [{ type: "finish" }]);
+  assert.equal((await publisher.getRun(id, "next")).state, "completed");
 });

@@ -89,8 +89,9 @@ async def _admit_again(session: Session, request: TurnRequest, known: StoredRun)
         raise RunEndedError(f"attempt {known.attempt} of the turn {known.id!r} has ended: start a higher attempt")
     if request.attempt is None or is_final or not request.has_claims:
         return
+    before = await approvals.newest_before(session, request.conversation, LABEL, request.id)
     records = Records(
-        await approvals.newest_before(session, request.conversation, LABEL, request.id),
+        await approvals.last_begun(session, before, LABEL),
         await approvals.newest_before(session, request.conversation, approvals.LABEL, request.id),
     )
     if is_controlled(request, records) and not are_valid(request, records):
@@ -147,7 +148,8 @@ async def _await_stop(session: Session, turn: StoredRun) -> StoredRun | None:
 
 
 async def _check_decisions(session: Session, request: TurnRequest, turn: StoredRun | None) -> None:
-    records = Records(turn, await approvals.newest(session, request.conversation, approvals.LABEL))
+    begun = await approvals.last_begun(session, turn, LABEL)
+    records = Records(begun, await approvals.newest(session, request.conversation, approvals.LABEL))
     asked = records.current_approvals
     if not are_valid(request, records):
         may_ask = asked and not asked.cancel_requested and (not turn or turn.state == "completed")

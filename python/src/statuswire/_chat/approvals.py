@@ -48,6 +48,21 @@ async def newest_before(session: Session, conversation: str, label: str, turn: s
     return await find(session, conversation, others[0].id) if others else None
 
 
+async def last_begun(session: Session, turn: StoredRun | None, label: str) -> StoredRun | None:
+    """Returns the turn, or the newest one before it if its worker died before it stored the input.
+
+    Such a turn has acted on no decision. One whose text cannot be read may have.
+    """
+    if turn is None or turn.state != "timed_out":
+        return turn
+    page = await _runs.list_runs(session, turn.conversation, exclusive=label, limit=10)
+    for listed in (one for one in page.runs if one.started_at <= turn.started_at):
+        run = await find(session, turn.conversation, listed.id, parts=True)
+        if run is None or run.state != "timed_out" or run.cancel_requested or run.attempt != 1 or run.parts:
+            return run or turn
+    return turn
+
+
 async def end_without_worker(session: Session, run: StoredRun | None) -> None:
     if run and not run.ended:
         body = {"state": "cancelled" if run.cancel_requested else "completed", "attempt": run.attempt}
