@@ -9,7 +9,7 @@ import { digestOf } from "./digest.ts";
 import { utf8 } from "./hmac.ts";
 import type { Publisher } from "./publisher.ts";
 import type { RunOptions, WorkerRun } from "./run.ts";
-import type { StoredRun } from "./stored.ts";
+import { find, type StoredRun } from "./stored.ts";
 
 export interface Approval {
   readonly id: string;
@@ -44,7 +44,7 @@ export const notStored = "The approvals could not be stored.";
 
 export async function newestApprovals(publisher: Publisher, conversation: string): Promise<StoredRun | undefined> {
   const [newest] = (await publisher.listRuns(conversation, { exclusive: approvalLabel, limit: 1 })).runs;
-  return newest && publisher.getRun(conversation, newest.id, { parts: false });
+  return newest && find(publisher, conversation, newest.id);
 }
 
 /** Asks the questions, and returns the id of their run. */

@@ -15,7 +15,8 @@ import { textOf } from "./failure.ts";
 import { forOneWork, type Publisher } from "./publisher.ts";
 import type { RunOptions, WorkerRun } from "./run.ts";
 import { logError, Reading, report } from "./source.ts";
-import { endTurn, find, lineOf, previewLength, refuseTakeover, startTurn, type Turn } from "./turn.ts";
+import { find } from "./stored.ts";
+import { endTurn, lineOf, previewLength, refuseTakeover, startTurn, type Turn } from "./turn.ts";
 
 /** What `toUIMessageStream` or `createUIMessageStream` returns. */
 export type ChatChunks = ReadableStream<Chunk> | AsyncIterable<Chunk>;

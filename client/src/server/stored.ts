@@ -129,3 +129,15 @@ export const runCalls = (api: Calls): RunCalls => ({
       .catch((error: unknown) => hasCode(error, "run_not_found") || Promise.reject(error));
   },
 });
+
+/** Undefined if the run does not exist. One that was just listed may have expired since. */
+export async function find(
+  publisher: RunCalls,
+  conversation: string,
+  id: string,
+  parts = false,
+): Promise<StoredRun | undefined> {
+  return publisher
+    .getRun(conversation, id, { parts })
+    .catch((error: unknown) => (hasCode(error, "run_not_found") ? undefined : Promise.reject(error)));
+}

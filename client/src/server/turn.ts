@@ -32,7 +32,7 @@ import { areValid, type Claims, currentApprovals, hasClaims, hasUnusableAnswer, 
 import { textOf } from "./failure.ts";
 import type { Publisher } from "./publisher.ts";
 import { attemptEnded, type RunOptions, type WorkerRun } from "./run.ts";
-import type { StoredRun } from "./stored.ts";
+import { find, type StoredRun } from "./stored.ts";
 
 export interface TurnOptions extends Omit<RunOptions, "exclusive" | "ifNewest" | "resume">, Claims {
   /** Stored as `metadata.format`. */
@@ -200,17 +200,6 @@ export function refuseTakeover(run: StoredRun | undefined, attempt: RunOptions["
   ) {
     throw attemptEnded(run.id, run.attempt, run.state);
   }
-}
-
-export async function find(
-  publisher: Publisher,
-  conversation: string,
-  id: string,
-  parts = false,
-): Promise<StoredRun | undefined> {
-  return publisher
-    .getRun(conversation, id, { parts })
-    .catch((error: unknown) => (hasCode(error, "run_not_found") ? undefined : Promise.reject(error)));
 }
 
 /** Returns the turn to follow, or throws a refusal. The start checks again that it is the newest and has ended. */
