@@ -211,6 +211,18 @@ def test_the_text_of_errors_goes_to_the_log_and_not_to_members(sw, alice, c, cap
     assert "SECRET one" in sw.get_run(c, "1").error
 
 
+@pytest.mark.parametrize(
+    "reason, state, stop",
+    [("stop", "completed", None), ("length", "completed", "length: length"), ("interrupted", "failed", None)],
+)
+def test_the_reason_of_finish_decides_the_outcome(sw, c, reason, state, stop):
+    with sw.chat(c, message("1", None)) as turn:
+        turn.write({"type": "finish", "finishReason": reason})
+    run = sw.get_run(c, "1")
+    assert (run.state, run.parts.get("chat.stopped_early")) == (state, stop)
+    assert ("errorText" in run.parts["chat"]) == (state == "failed")
+
+
 def test_the_error_of_a_tool_goes_to_the_log_and_not_to_members(sw, alice, c, caplog):
     with sw.chat(c, message("1", None)) as turn:
         turn.write({"type": "tool-input-error", "toolCallId": "1", "toolName": "db", "errorText": "SECRET one"})

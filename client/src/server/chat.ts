@@ -6,9 +6,11 @@ import { type Chunk, chatFormat } from "../ai/format.ts";
 import { hasStrayApproval } from "../ai/stray.ts";
 import { bad, check } from "../checks.ts";
 import { randomId } from "../id.ts";
+import { stopSuffix } from "../runs/early-stop.ts";
 import { fieldsOf } from "../status.ts";
-import { isRequested, isTurnRefusal } from "../turns/turn.ts";
+import { chatPart, isRequested, isTurnRefusal } from "../turns/turn.ts";
 import { closeApprovals, newestApprovals } from "./approvals.ts";
+import { earlyStopIn, failureIn } from "./chat-ending.ts";
 import { ChatErrors } from "./chat-errors.ts";
 import { ChunkWriter } from "./chunks.ts";
 import { textOf } from "./failure.ts";
@@ -234,6 +236,14 @@ async function answer(
   try {
     try {
       for await (const given of chunks) {
+        const failure = error === undefined ? failureIn(given) : undefined;
+        if (failure) {
+          error = report(onError, failure);
+          internalError = textOf(failure);
+          writer.write({ type: "error", errorText: error } as Chunk);
+        }
+        const stop = earlyStopIn(given);
+        if (stop) run.replace(chatPart + stopSuffix, stop, { category });
         const { chunk, whole } = errors.take(given);
         writer.write(chunk);
         approvals.take(chunk);

@@ -5,6 +5,8 @@ import re
 from .._arguments import Id, id_of, random_id
 from .._background import Call
 from .._errors import BadRequestError
+from .._job.answers import STOP_SUFFIX
+from .._job.model_reasons import early_stop_of
 from .._json import Object, fields_of, given, objects_in, plain
 from .._options import TurnOptions, settings_of
 from .._session import Session
@@ -20,6 +22,7 @@ _DELTA_FIELDS = {"text-delta": "delta", "reasoning-delta": "delta", "tool-input-
 _BOUNDARIES = ("finish", "abort", "error", "reset-step")  # after these, a snapshot would come too late
 _TOOL_ERRORS = ("tool-input-error", "tool-output-error")
 _SHOWN = ("user", "assistant")
+_FAILURES = {"interrupted": "the model's stream was closed before its ending", "error": "the model's stream has failed"}
 _NULLABLE = ("data", "input", "output")
 _CUT_ID = re.compile("chat-ed17ed00(?!.{8}ed17)")  # names removed messages, and no edit: docs/reference/chat-format.md
 
@@ -145,6 +148,8 @@ class _Chunks(Answer):
 
     def write(self, event: Object) -> None:
         chunk = {name: value for name, value in event.items() if value is not None or name in _NULLABLE}
+        if chunk["type"] == "finish":
+            self._note_reason(str(chunk.get("finishReason", "stop")))
         if self._hide_errors and chunk["type"] == "error":
             failure = self.hide(chunk.get("errorText"))
             self.error = self.error or failure
@@ -179,6 +184,13 @@ class _Chunks(Answer):
     def finish(self) -> None:
         self._append_last_versions()
         super().finish()
+
+    def _note_reason(self, reason: str) -> None:
+        if reason in _FAILURES:
+            if not self.error:
+                self.write({"type": "error", "errorText": _FAILURES[reason]})
+        elif stop := early_stop_of(reason):
+            self.worker.write(str(stop), f"chat{STOP_SUFFIX}", replace=True)
 
     def _track_approvals(self, chunk: Object) -> None:
         call = str(chunk.get("toolCallId"))

@@ -9,12 +9,12 @@ from collections.abc import Callable, Mapping
 from .model_gaps import Gaps
 from .model_reasons import EarlyStop, lasting
 
-_STOP_SUFFIX = ".stopped_early"
+STOP_SUFFIX = ".stopped_early"
 
 
 class Answer:
     def __init__(self, part: str) -> None:
-        self.stop_part = part + _STOP_SUFFIX
+        self.stop_part = part + STOP_SUFFIX
         self.gaps = Gaps()
         self.early_stop: EarlyStop | None = None
         self.said: str | None = None
@@ -56,7 +56,7 @@ class Answers:
             self._say(answer, answer.early_stop)
 
     def _say(self, answer: Answer, stop: EarlyStop | None) -> None:
-        text = f"{stop.cause}: {stop.reason}" if stop else ""
+        text = str(stop) if stop else ""
         if text != (answer.said or ""):
             answer.said = text
             self._replace(answer.stop_part, text)

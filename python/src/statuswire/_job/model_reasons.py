@@ -40,6 +40,9 @@ class EarlyStop(NamedTuple):
     cause: str
     reason: str
 
+    def __str__(self) -> str:
+        return f"{self.cause}: {self.reason}"
+
     @property
     def is_inside_text(self) -> bool:
         return self.cause == "length" or self.reason.lower() in _CONTINUATIONS
