@@ -223,6 +223,27 @@ def test_the_reason_of_finish_decides_the_outcome(sw, c, reason, state, stop):
     assert ("errorText" in run.parts["chat"]) == (state == "failed")
 
 
+@pytest.mark.parametrize(
+    "last, stop",
+    [
+        ({"type": "tool-output-available", "output": 1}, "steps: stop-condition"),
+        ({"type": "tool-input-error", "errorText": "No."}, "steps: stop-condition"),
+        ({"type": "tool-output-denied"}, "steps: stop-condition"),
+        ({"type": "tool-output-available", "output": 1, "preliminary": True}, None),
+        ({"type": "tool-approval-request", "approvalId": "q"}, None),
+        ({"type": "finish-step"}, None),
+    ],
+)
+def test_an_agent_has_stopped_early_unless_a_tool_call_waits(sw, c, last, stop):
+    with sw.chat(c, message("1", None)) as turn:
+        for call in "ab":
+            turn.write({"type": "tool-input-available", "toolCallId": call, "toolName": "look", "input": {}})
+        turn.write({"type": "tool-output-available", "toolCallId": "a", "output": 1})
+        turn.write({**last, "toolCallId": "b"})
+        turn.write({"type": "finish", "finishReason": "tool-calls"})
+    assert sw.get_run(c, "1").parts.get("chat.stopped_early") == stop
+
+
 def test_the_error_of_a_tool_goes_to_the_log_and_not_to_members(sw, alice, c, caplog):
     with sw.chat(c, message("1", None)) as turn:
         turn.write({"type": "tool-input-error", "toolCallId": "1", "toolName": "db", "errorText": "SECRET one"})

@@ -34,7 +34,7 @@ export const defaultLabels = {
   stoppedAtLength: "The answer stopped early at the length limit.",
   stoppedByRefusal: "The model declined to answer.",
   stoppedByFilter: "A content filter stopped the answer.",
-  stoppedAtSteps: "The answer stopped early at the step limit.",
+  stoppedAtSteps: "The agent reached a stop condition, such as a step limit.",
   stoppedEarly: "The answer stopped early.",
   error: "Error: {error}",
   result: "Result: {result}",

@@ -3,8 +3,10 @@
 import type { Chunk } from "../ai/format.ts";
 import { textOfStop } from "../runs/early-stop.ts";
 import { fieldsOf } from "../status.ts";
+import { readAiPart } from "./job/ai-parts.ts";
 import { streamError } from "./job/model-events.ts";
 import { earlyStopOf } from "./job/model-reasons.ts";
+import type { ToolCalls } from "./job/tool-calls.ts";
 
 /** Returns the error that a `finish` chunk implies. */
 export function failureIn(chunk: Chunk): Error | undefined {
@@ -13,9 +15,10 @@ export function failureIn(chunk: Chunk): Error | undefined {
   return reason === "error" ? streamError("stream_failed", "the model's stream has failed") : undefined;
 }
 
-/** Returns what the run must say about an answer that a `finish` chunk stops early. */
-export function earlyStopIn(chunk: Chunk): string | undefined {
-  const stop = reasonIn(chunk) && !failureIn(chunk) ? earlyStopOf(reasonIn(chunk)) : undefined;
+/** Returns what the run must say about an answer that a `finish` chunk stops early. Call it for every chunk. */
+export function earlyStopIn(chunk: Chunk, toolCalls: ToolCalls): string | undefined {
+  const earlyStop = reasonIn(chunk) && !failureIn(chunk) ? earlyStopOf(reasonIn(chunk)) : undefined;
+  const stop = toolCalls.stopAt({ ...readAiPart(fieldsOf(chunk)), earlyStop });
   return stop && textOfStop(stop);
 }
 

@@ -14,6 +14,7 @@ import { earlyStopIn, failureIn } from "./chat-ending.ts";
 import { ChatErrors } from "./chat-errors.ts";
 import { ChunkWriter } from "./chunks.ts";
 import { textOf } from "./failure.ts";
+import { ToolCalls } from "./job/tool-calls.ts";
 import { forOneWork, type Publisher } from "./publisher.ts";
 import type { RunOptions, WorkerRun } from "./run.ts";
 import { logError, Reading, report } from "./source.ts";
@@ -227,6 +228,7 @@ async function answer(
   const { category, messages, parallel, hideErrors = true, onError = logError } = options;
   const writer = new ChunkWriter(run, category);
   const approvals = new OpenApprovals(messages?.at(-1));
+  const toolCalls = new ToolCalls();
   const errors = new ChatErrors(onError, hideErrors);
   const chunks = new Reading(async () => produce(run, { onError: errors.explain }), run.signal, isLast);
   let error: string | undefined;
@@ -242,7 +244,7 @@ async function answer(
           internalError = textOf(failure);
           writer.write({ type: "error", errorText: error } as Chunk);
         }
-        const stop = earlyStopIn(given);
+        const stop = earlyStopIn(given, toolCalls);
         if (stop) run.replace(chatPart + stopSuffix, stop, { category });
         const { chunk, whole } = errors.take(given);
         writer.write(chunk);

@@ -394,6 +394,27 @@ describe("a shared chat", { concurrency: 4 }, () => {
     });
   }
 
+  const execute = () => "found";
+  for (const [name, last, input, stop] of [
+    ["has a result", { execute }, "{}", "steps: stop-condition"],
+    ["is invalid", { execute }, "{", "steps: stop-condition"],
+    ["needs an approval", { execute, needsApproval: true }, "{}"],
+    ["runs in the page", {}, "{}"],
+  ]) {
+    test(`an agent whose last tool call ${name} ${stop ? "has" : "has not"} stopped early`, MAY_HANG, async (t) => {
+      const room = await Room.create(t);
+      const finish = { type: "finish", finishReason: { unified: "tool-calls" }, usage: { inputTokens: {}, outputTokens: {} } };
+      const calls = [{ toolCallId: "1", toolName: "first", input }, { toolCallId: "2", toolName: "last", input }];
+      const model = new MockLanguageModelV3({ doStream: async () => ({ stream: ReadableStream.from([{ type: "tool-call", ...calls.shift() }, finish]) }) });
+      const inputSchema = jsonSchema({ type: "object" });
+      const tools = { first: tool({ inputSchema, execute }), last: tool({ inputSchema, ...last }) };
+      const options = { chatId: room.id, runId: "r", messages: [], onError: () => "Invalid." };
+      await (await streamChat(publisher, options, () => streamText({ model, prompt: "go", tools, stopWhen: () => calls.length === 0 }).toUIMessageStream())).finished;
+      const run = await (await room.plain()).runs.get("r");
+      assert.deepEqual([run.state, calls, run.parts["chat.stopped_early"]], ["completed", [], stop]);
+    });
+  }
+
   test("hideErrors: false shows members the text of an error chunk", MAY_HANG, async (t) => {
     const produce = () => ReadableStream.from([{ type: "error", errorText: "No quota." }]);
     const send = ({ chatId, runId, after, messages }) => streamChat(publisher, { chatId, runId, after, messages, hideErrors: false }, produce);

@@ -23,7 +23,7 @@ test("each cause has its own words, below the text", async (t) => {
     length: "The answer stopped early at the length limit.",
     refusal: "The model declined to answer.",
     content_filter: "A content filter stopped the answer.",
-    max_messages: "The answer stopped early at the step limit.",
+    max_messages: "The agent reached a stop condition, such as a step limit.",
     new_reason: "The answer stopped early.",
     stop: "",
   };

@@ -52,12 +52,14 @@ function eventOf(part: Fields): ModelEvent {
     case "tool-call":
     case "tool-input-available":
       return { dividesBefore: true, toolCall: part.toolCallId };
+    case "tool-input-error":
+      return { dividesBefore: true, toolCall: part.toolCallId, toolResult: part.toolCallId };
     case "tool-result":
     case "tool-error":
     case "tool-output-available":
     case "tool-output-error":
     case "tool-output-denied":
-      return { toolResult: part.toolCallId };
+      return part.preliminary ? {} : { toolResult: part.toolCallId };
     case "text-start":
       return { messageKey: messageIdOf(part) };
     case "text-delta":

@@ -6,7 +6,7 @@ import { readAiPart, readPossibleAiPart } from "./ai-parts.ts";
 import { type AnswerState, type Failure, type Format, type ModelEvent, readFirstError } from "./model-events.ts";
 import { formats } from "./model-formats.ts";
 import { fieldsOfPair } from "./model-langchain.ts";
-import { earlyStopOf } from "./model-reasons.ts";
+import { ToolCalls } from "./tool-calls.ts";
 
 /** The last answer so far. */
 interface Answer {
@@ -35,9 +35,7 @@ export class Ending {
   #possibleFailure: Failure | undefined;
   /** It has the form of the host's errors, and counts unless the model's text follows. */
   #hostFailure: Failure | undefined;
-  /** The agent's tool calls that have no result. */
-  readonly #openToolCalls = new Set<unknown>();
-  #hasToolResults = false;
+  readonly #toolCalls = new ToolCalls();
   #isInTextBlock = false;
   #hasKnownShape = false;
   #beganWithOtherItem = false;
@@ -133,11 +131,9 @@ export class Ending {
     return mayBeCut && this.#isInTextBlock ? "cut" : state;
   }
 
-  #noteStop({ state, earlyStop, toolCall, toolResult, endsAtTools }: ModelEvent): void {
-    if (toolCall !== undefined) this.#openToolCalls.add(toolCall);
-    if (this.#openToolCalls.delete(toolResult)) this.#hasToolResults = true;
-    const isAtStepLimit = endsAtTools && this.#hasToolResults && this.#openToolCalls.size === 0;
-    const stop = isAtStepLimit ? earlyStopOf("stop-condition") : earlyStop;
+  #noteStop(event: ModelEvent): void {
+    const { state } = event;
+    const stop = this.#toolCalls.stopAt(event);
     const goesOn = state === "begun" || state === "open" || state === "unsure";
     if (goesOn || stop) this.earlyStop = lastingStop(this.earlyStop) ?? stop;
   }

@@ -127,6 +127,10 @@ def _subject_of(chunk: Object) -> str | None:
     return None
 
 
+def _is_final_output(chunk: Object) -> bool:
+    return chunk["type"].startswith("tool-output-") and chunk.get("preliminary") is not True
+
+
 class _Chunks(Answer):
     def __init__(self, worker: Worker, controllers: list[str] | None, continued: Object, hide_errors: bool) -> None:
         super().__init__(worker, controllers, _DELTA_FIELDS)
@@ -140,6 +144,7 @@ class _Chunks(Answer):
         self._tools: dict[str, str] = {}  # the name, by tool call
         self._calls: dict[str, Object] = {}  # those whose input is known
         self._open: dict[str, str] = {}  # the approval's id, by tool call
+        self._has_result: dict[str, bool] = {}  # by tool call of this turn
         for part in _tool_parts(continued):
             call = self._calls[part["toolCallId"]] = _call_of(part)
             self._tools[part["toolCallId"]] = call["tool"]
@@ -158,6 +163,7 @@ class _Chunks(Answer):
             chunk["errorText"] = self.hide(chunk.get("errorText")).for_users
         self._store(chunk)
         self._track_approvals(chunk)
+        self._track_results(chunk)
         match chunk:
             case {"type": "text-delta" | "text-end"}:
                 self.parts.preview(chunk.get("delta", " "))
@@ -186,11 +192,21 @@ class _Chunks(Answer):
         super().finish()
 
     def _note_reason(self, reason: str) -> None:
+        """A call without a result waits for an approval or for the page. If all have one, the agent was stopped."""
+        if reason == "tool-calls" and self._has_result and all(self._has_result.values()):
+            reason = "stop-condition"
         if reason in _FAILURES:
             if not self.error:
                 self.write({"type": "error", "errorText": _FAILURES[reason]})
         elif stop := early_stop_of(reason):
             self.worker.write(str(stop), f"chat{STOP_SUFFIX}", replace=True)
+
+    def _track_results(self, chunk: Object) -> None:
+        call = str(chunk.get("toolCallId"))
+        if chunk["type"] in ("tool-input-available", "tool-input-error"):
+            self._has_result[call] = chunk["type"] == "tool-input-error"
+        elif _is_final_output(chunk) and call in self._has_result:
+            self._has_result[call] = True
 
     def _track_approvals(self, chunk: Object) -> None:
         call = str(chunk.get("toolCallId"))
@@ -219,7 +235,7 @@ class _Chunks(Answer):
         if chunk["type"] == "reset-step":
             self._seen.clear()
         if (subject := _subject_of(chunk)) is not None:
-            if chunk["type"].startswith("tool-output-") and chunk.get("preliminary") is not True:
+            if _is_final_output(chunk):
                 self._seen.discard(subject)
                 self._release(subject)
             elif subject not in self._seen:
