@@ -241,6 +241,8 @@ type Run struct {
 	// PartCategories has, with RunRequest.Tail, the categories of each part's deltas. It also lists the parts that
 	// only earlier attempts have had.
 	PartCategories map[string][]Category `json:"part_categories,omitempty"`
+	// PartOrder has, with RunRequest.Tail, the names of Parts in the order in which they were first written.
+	PartOrder []string `json:"part_order,omitempty"`
 }
 
 // FailedAttempt says why a run was retried.

@@ -101,6 +101,33 @@ func TestDamageFoundOnFirstUseFailsRun(t *testing.T) {
 	}
 }
 
+func TestUnreadableTextDoesNotPreventANewAttempt(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	s.append(nil, "r", "a", "1", "old")
+	s.do("", nil, `{"op":"end","run":"r","state":"failed"}`)
+	_, err := s.state.Request("run.c.r.text", []byte("damage"), testkit.WaitLimit)
+	testkit.Must(t, err)
+	s.do("", nil, `{"op":"start","run":"r","attempt":2}`)
+	got := s.do("", nil, `{"op":"get","run":"r","tail":true}`)
+	if got.State != status.RunRunning || len(got.Parts) > 0 || len(got.PartCategories["a"]) != 1 {
+		t.Errorf("the run is %s, with the parts %v and the categories %v", got.State, got.Parts, got.PartCategories)
+	}
+}
+
+func TestTailKeepsTheOrderOfParts(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	for i, part := range []string{"thought", "answer", "thought", "sources"} {
+		s.append(nil, "r", part, fmt.Sprint(i), "x")
+	}
+	s.do("", nil, `{"op":"end","run":"r","state":"completed"}`)
+	s.restart()
+	if got := fmt.Sprint(s.do("", nil, `{"op":"get","run":"r","tail":true}`).PartOrder); got != "[thought answer sources]" {
+		t.Errorf("the order is %s", got)
+	}
+}
+
 func TestReadersOfGrowingRunSharePages(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)

@@ -93,9 +93,6 @@ func (rd *reader) get(ctx context.Context, run *run, c call) (status.Run, error)
 	if c.Request.Tail {
 		ends = run.ends()
 	}
-	if c.Request.Tail && withText {
-		v.PartCategories = run.rec.EmptiedParts
-	}
 	run.writeMu.Unlock()
 	v.KeptUntil = rd.keptUntil(run, c)
 	if err != nil || !withText {
@@ -162,6 +159,10 @@ func (rd *reader) snapshot(ctx context.Context, run *run, call call, withText bo
 	defer rd.table.mu.Unlock()
 	reply = run.viewForLocked(call)
 	reply.Progress = run.text.Progress
+	if withText && call.Request.Tail {
+		reply.PartCategories = run.rec.EmptiedParts
+		reply.PartOrder = run.partOrder
+	}
 	// An ended run may be older than STATUS, if that was re-created.
 	reply.UpToSeq = max(min(seq, rd.table.lastSeq), last)
 	reply.Epoch = rd.stream.ClientEpoch

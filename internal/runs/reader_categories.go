@@ -44,6 +44,7 @@ func (rd *reader) redact(ctx context.Context, r *run, c call, reply *status.Run)
 			delete(reply.Parts, name)
 			delete(reply.Omitted, name)
 			delete(reply.PartCategories, name)
+			reply.PartOrder = slices.DeleteFunc(reply.PartOrder, func(other string) bool { return other == name })
 		}
 	}
 	return err

@@ -1,9 +1,11 @@
 package runs
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -51,7 +53,16 @@ func (rd *reader) addTails(ctx context.Context, reply *status.Run, r *run, view 
 	}
 	reply.Parts, reply.Omitted = current.tails.Parts(maxBytes)
 	reply.PartCategories = text.Parts(reply.PartCategories).With(current.tails.Categories(), math.MaxInt)
+	reply.PartOrder = orderOf(reply.Parts, reply.PartOrder)
 	return nil
+}
+
+// orderOf returns the names of the parts: those of written in its order, and then the others.
+func orderOf(parts map[string]string, written []string) []string {
+	names := slices.Sorted(maps.Keys(parts))
+	rank := func(name string) uint { return uint(slices.Index(written, name)) } // the highest if it is missing
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
+	return names
 }
 
 func (rd *reader) sharedTailsOf(key tailKey) *sharedTails {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -58,6 +59,8 @@ type content struct {
 	unloaded   bool   // text has only the progress: see storage.ensureText
 	generation string // see state.Record.Generation
 	chunkBytes int    // size of the chunks in RUNS
+
+	partOrder []string // see state.Record.WrittenParts; replaced, never changed
 }
 
 func newRun(e *catalog.Entry, rec state.Record) *run {
@@ -71,7 +74,7 @@ func newRun(e *catalog.Entry, rec state.Record) *run {
 		parentMark:   runscope.Mark(rec.Parent),
 		missing:      maps.Clone(rec.Missing),
 		savedMissing: rec.Missing,
-		content:      content{text: text.New(rec.Progress), generation: rec.Generation},
+		content:      content{text: text.New(rec.Progress), generation: rec.Generation, partOrder: rec.WrittenParts},
 	}
 	if r.spans == nil {
 		r.spans = state.Everywhere()
@@ -130,6 +133,9 @@ func (r *run) appendLocked(d *text.Delta, seq uint64) {
 	r.seq = max(r.seq, seq)
 	r.spans.Add(seq, seq)
 	r.text.Append(d, seq, r.seq)
+	if d.HasPart() && !slices.Contains(r.partOrder, d.Part) {
+		r.partOrder = append(slices.Clip(r.partOrder), strings.Clone(d.Part))
+	}
 }
 
 // previewLocked returns the preview of an open run. It is not known if the run's text is not loaded, and

@@ -61,6 +61,7 @@ func (s *storage) writeRecord(run *run, rec *state.Record, authorize permit) (er
 	rec.ChunkBytes = run.chunkBytes
 	rec.Progress = run.text.Progress
 	rec.Generation = run.generation
+	rec.WrittenParts = run.partOrder
 	staysEnded := run.State.Ended() && rec.State.Ended()
 	switch {
 	case run.chunkBytes == 0:

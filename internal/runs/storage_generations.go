@@ -6,6 +6,7 @@ import (
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/runs/text"
+	"github.com/statuswire/statuswire/status"
 )
 
 // Stored chunks never change. To drop text, the owner writes what remains to the subject of a new
@@ -24,7 +25,7 @@ func (s *storage) emptyText(r *run, next *state.Record) error {
 			stored.AddChunk(c.Chunk)
 			return true
 		})
-		if err != nil {
+		if err != nil && err != status.ErrInternal { // damage must not prevent a new attempt
 			return s.failOn(err)
 		}
 	}

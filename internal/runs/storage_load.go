@@ -55,6 +55,7 @@ func (s *storage) reloadText(r *run) error {
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
 	loaded.text.Progress = r.text.Progress
+	loaded.partOrder = r.partOrder
 	r.content = loaded.content
 	return nil
 }

@@ -50,3 +50,6 @@
 
 - step: Remove the metric from your dashboards and alerts. The statuses that it counted are no longer lost.
   metrics: [counter statuswire_publishes_unconfirmed_total]
+
+- step: Remove stopCancels, and let your Stop button call transport.cancel.
+  javascript: [docs/how-to/build-a-chat/4/block.js]

@@ -44,6 +44,14 @@ func wantOnlyShared(t *testing.T, what, reply string, texts ...string) {
 	}
 }
 
+func TestLinkToStepListsItAmongTheRunsWithoutSteps(t *testing.T) {
+	t.Parallel()
+	service, _ := startWorkerServer(t)
+	service.startBuildAndPayroll(t)
+	link := service.s.share(t, service.conversation, "compile")
+	service.s.wantReply(t, link.token, "GET /v1/conversations/"+service.conversation+"/runs?steps=false", "", 200, `"id":"compile"`)
+}
+
 func TestLinkToRunReadsOnlyThatRun(t *testing.T) {
 	t.Parallel()
 	service, _ := startWorkerServer(t)

@@ -91,12 +91,17 @@ export class RunList extends Tracker {
     if (status.snapshot || rev === undefined || !isRunId(status.run)) return;
     const parent = parentOf(status);
     // After a deletion, a new run with the same id counts its rev from 1.
-    if (hasParent(parent, this.#filter)) {
+    if (hasParent(parent, this.#filterFor(status.run))) {
       addHint(parent === undefined ? this.#hints : this.#stepHints, status.run, isDeletion(status) ? Infinity : rev);
     }
     if (parent === undefined) return void this.#work();
     if (isRunId(parent) && this.#filter.parent === undefined) this.#parentHints.add(parent);
     this.#stepChanges.request();
+  }
+
+  /** A list without steps still has the step that a link names. */
+  #filterFor(id: string): RunFilter {
+    return this.#runs.some((run) => run.id === id) ? { ...this.#filter, steps: undefined } : this.#filter;
   }
 
   async #takeStepHints(): Promise<void> {
@@ -157,7 +162,7 @@ export class RunList extends Tracker {
         result: _result,
         ...summary
       } = run;
-      this.#put(id, isSelected(summary, this.#filter) ? summary : undefined);
+      this.#put(id, isSelected(summary, this.#filterFor(id)) ? summary : undefined);
     } catch (error) {
       if (!isNotFound(error)) throw error;
       if (this.#runs.some((run) => run.id === id)) this.#put(id, undefined);

@@ -14,12 +14,22 @@ import (
 // are transient.
 var ErrUnavailable = errors.New("the run cannot be loaded")
 
+// Selection is the runs of a list.
+type Selection uint8
+
+// The selections.
+const (
+	AllRuns Selection = iota
+	OpenRuns
+	RunsWithoutSteps
+)
+
 // Source reads runs as the subscriber.
 type Source interface {
 	// Get returns the run, with the tail of its text if withText is set.
 	Get(ctx context.Context, c status.ConversationID, id string, withText bool) (status.Run, error)
 	// List returns the newest runs, newest first.
-	List(ctx context.Context, c status.ConversationID, onlyOpen bool) (runs []status.Run, hasMore bool, err error)
+	List(ctx context.Context, c status.ConversationID, which Selection) (runs []status.Run, hasMore bool, err error)
 	// ShowsRuns reports whether the subscriber may see more of a run than the text of its own categories.
 	ShowsRuns(c status.ConversationID) bool
 }
@@ -45,13 +55,14 @@ func (t *Table) TakeText(loaded *status.Run, cause *Status, subjectOf SubjectOf)
 	for _, name := range slices.Concat(slices.Collect(maps.Keys(loaded.Parts)), slices.Collect(maps.Keys(loaded.PartCategories))) {
 		subjects[name] = subjectOf(loaded.PartCategories[name])
 	}
-	for _, name := range slices.Sorted(maps.Keys(subjects)) {
+	for _, name := range slices.Concat(loaded.PartOrder, slices.Sorted(maps.Keys(subjects))) {
 		if subjects[name] == "" {
 			continue
 		}
 		piece := Piece{Subject: subjects[name], Run: loaded.ID, Part: name, Text: loaded.Parts[name], Replace: true, Omitted: loaded.Omitted[name]}
 		run.parts[name] = &sentPart{subject: piece.Subject, bytes: piece.Omitted + len(piece.Text), replacements: anyReplacements}
 		pieces = append(pieces, piece)
+		delete(subjects, name)
 	}
 	if cause.hasPosition && cause.position.Attempt == run.attempt && run.parts[cause.Part] == nil {
 		run.parts[cause.Part] = &sentPart{subject: cause.Subject, isUnavailable: true} // it also has text in another category
@@ -78,23 +89,32 @@ type Opening struct {
 	Before time.Time
 }
 
-// Runs returns the ids of the runs, oldest first.
-func (o Opening) Runs(ctx context.Context, source Source, c status.ConversationID) ([]string, error) {
-	runs, hasMore, err := source.List(ctx, c, !o.WithEnded)
-	if err == nil && hasMore && o.WithEnded {
-		var open []status.Run
-		open, _, err = source.List(ctx, c, true)
-		runs = append(runs, open...)
+// Runs returns the ids of the runs, oldest first. An id may repeat. omitsEnded is true if WithEnded selects
+// too many.
+func (o Opening) Runs(ctx context.Context, source Source, c status.ConversationID) (ids []string, omitsEnded bool, err error) {
+	var runs []status.Run
+	selections := []Selection{OpenRuns}
+	if o.WithEnded {
+		if runs, omitsEnded, err = source.List(ctx, c, AllRuns); err != nil {
+			return nil, false, err
+		}
+		selections = nil
 	}
-	if err != nil {
-		return nil, err
+	if omitsEnded { // one job's steps must not hide the others
+		selections = []Selection{OpenRuns, RunsWithoutSteps}
+	}
+	for _, which := range selections {
+		more, _, err := source.List(ctx, c, which)
+		if err != nil {
+			return nil, false, err
+		}
+		runs = append(runs, more...)
 	}
 	slices.SortStableFunc(runs, func(a, b status.Run) int { return a.StartedAt.Compare(b.StartedAt) })
-	var ids []string
 	for _, run := range runs {
 		if o.Before.IsZero() || run.StartedAt.Before(o.Before) {
 			ids = append(ids, run.ID)
 		}
 	}
-	return ids, nil
+	return ids, omitsEnded, nil
 }

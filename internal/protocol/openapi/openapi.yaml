@@ -1786,6 +1786,7 @@ components:
         epoch: *epoch
         more: {type: string, description: "Only from getRun with `cursor`: the cursor of the remaining text, if any."}
         omitted: {type: object, additionalProperties: *count, description: "Only from getRun with `tail`: for each part that is cut, the bytes before it."}
+        part_order: {type: array, items: {type: string}, description: "Only from getRun with `tail`: the parts in the order in which they were first written."}
         part_categories: {type: object, additionalProperties: {type: array, items: {type: string}}, description: "Only from getRun with `tail`: the categories of each part, including the parts that a new attempt has emptied."}
     RunList:
       type: object

@@ -202,7 +202,7 @@ func (q *Query) omitsAsStep(e *Entry) bool {
 		return false
 	}
 	if q.omitSteps {
-		return true
+		return e.ID != q.onlyRun // the viewer of a link sees nothing above its run
 	}
 	return q.nested && q.selects(e.parent)
 }

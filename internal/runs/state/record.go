@@ -41,6 +41,8 @@ type Record struct {
 	FormerWorkers []uint32 `json:"former_workers,omitempty"`
 	// Generation selects the subject of the chunks. It changes when the text is emptied or compacted.
 	Generation string `json:"generation,omitempty"`
+	// WrittenParts has the parts in the order of their first delta. It may lack some after a crash.
+	WrittenParts []string `json:"written_parts,omitempty"`
 	// EmptiedParts has the parts that restarts have emptied. A page that has missed the restart still shows them.
 	EmptiedParts text.Parts `json:"emptied_parts,omitempty"`
 	// Interrupted means that the server ended the run because writes may be missing.

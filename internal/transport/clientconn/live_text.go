@@ -74,10 +74,13 @@ func (r runSource) Get(ctx context.Context, c status.ConversationID, id string, 
 }
 
 // List implements livetext.Source.
-func (r runSource) List(ctx context.Context, c status.ConversationID, onlyOpen bool) ([]status.Run, bool, error) {
+func (r runSource) List(ctx context.Context, c status.ConversationID, which livetext.Selection) ([]status.Run, bool, error) {
 	request := status.RunRequest{Op: runop.List, Limit: listedRuns}
-	if onlyOpen {
+	switch which {
+	case livetext.OpenRuns:
 		request.State = status.RunRunning + "," + status.RunWaiting
+	case livetext.RunsWithoutSteps:
+		request.Steps = new(false)
 	}
 	var reply struct {
 		Runs []status.Run

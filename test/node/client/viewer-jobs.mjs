@@ -117,16 +117,16 @@ describe("steps", { concurrency: true }, () => {
 
   test("useRuns lists a step only if steps are asked for, or while it waits in a list of waiting runs", MAY_HANG, async (t) => {
     const { c, service, site, mount } = await begin(t);
-    const filters = [{ limit: 1 }, { states: ["waiting"] }, { states: ["running", "waiting"] }, { states: ["waiting"], steps: false }, { steps: true }, { parent: "job" }];
+    const filters = [{ limit: 1 }, { states: ["waiting"] }, { states: ["running", "waiting"] }, { states: ["waiting"], steps: false }, { steps: true }, { parent: "job" }, { exclusive: "deploy" }];
     const views = filters.map((filter) => mount(shownRunsOf(site, c, filter)));
     const show = (wanted) => eventually(() => views.every((view) => view().state === "live") && views.map((view) => idsOf(view())).join(" ") === wanted);
     await service.start("job");
-    const step = await service.start("s", { parent: "job" });
-    await show("job  job  s,job s");
+    const step = await service.start("s", { parent: "job", exclusive: "deploy" });
+    await show("job  job  s,job s s");
     await step.ask("q", "Go on?");
-    await show("job s s,job  s,job s");
+    await show("job s s,job  s,job s s");
     await step.withdraw("q");
-    await show("job  job  s,job s");
+    await show("job  job  s,job s s");
   });
 
   for (const deltas of [undefined, true, false]) {

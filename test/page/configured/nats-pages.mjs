@@ -67,7 +67,7 @@ async function displaceStatuses(c) {
   await until(async () => (await history()).startsWith('{"end":'), "an empty history");
 }
 
-const rowsOf = (page) => page.locator("#statuses > li");
+const rowsOf = (page) => page.locator("#statuses > li:not(:empty, .older)");
 const statesOf = (page) => page.locator("li > b");
 
 test("statuses and answers take 30 lines, and the controls 60 more", () => {
@@ -228,6 +228,52 @@ test("a job shows its steps and its question, also after its statuses have expir
   await displaceStatuses(c);
   await page.reload();
   await expectJob("completed", answers);
+});
+
+test("older runs and steps keep their order, and a deleted run stops nothing", MAY_HANG, async (t) => {
+  const { c, publish } = await begin(recipe);
+  async function answer(id, options) {
+    const run = await startRun(service, c, id, { title: id, ...options });
+    for (const part of ["reasoning", "answer"]) await run.append(part, part[0]);
+    await run.end("completed");
+  }
+  await answer("expired");
+  await displaceStatuses(c);
+  for (const id of ["a1", "a2", "gone", "again"]) {
+    await publish([`before ${id}`]);
+    await answer(id);
+  }
+  for (const id of ["gone", "again"]) await server.run("run", "delete", c, id);
+  const job = await startRun(service, c, "job", { title: "job" });
+  for (const id of ["s1", "s2"]) await answer(id, { parent: "job" });
+  await publish(numbered(200));
+  await answer("s3", { parent: "job" });
+  await job.end("failed", { error: { code: 7 } });
+  await service.request(`status.${c}._run`, JSON.stringify({ op: "start", run: "again", title: "again", queued: true }), MAY_HANG);
+  const page = await open(t);
+  await expectTexts(statesOf(page), ["job (failed)", "s3 (completed)", "again (queued)"]);
+  await page.getByRole("button", { name: "Load older" }).click();
+  const done = (id) => `${id} (completed)ra`;
+  const older = [done("expired"), "Some statuses may be missing.", "before a1", done("a1"), "before a2", done("a2"), "before gone", "before again"];
+  const rows = [...older, ...numbered(200), `job (failed){"code":7}${["s1", "s2", "s3"].map(done).join("")}`, "again (queued)Cancel"];
+  await expectTexts(rowsOf(page), rows);
+});
+
+test("more than a hundred runs whose statuses have expired can all be loaded", MAY_HANG, async (t) => {
+  const { c } = await begin(recipe);
+  const complete = async (id, options) => (await startRun(service, c, id, { title: id, ...options })).end("completed");
+  await complete("first");
+  const job = await startRun(service, c, "job", { title: "job" });
+  for (const id of numbered(102)) await complete(id, { parent: "job" });
+  await job.end("completed");
+  await displaceStatuses(c);
+  const page = await open(t);
+  const titles = (ids) => ids.map((id) => `${id} (completed)`);
+  await expectTexts(statesOf(page), titles(["first", "job", ...numbered(100, 3)]));
+  const older = page.getByRole("button", { name: "Load older" });
+  await older.click();
+  await older.click();
+  await expectTexts(statesOf(page), titles(["first", "job", ...numbered(102)]));
 });
 
 test("a history of many runs loads on one connection", MAY_HANG, async (t) => {

@@ -22,8 +22,8 @@ try {
   await awaitRows(rows.length);
   assert.deepEqual(await page.locator("li").allTextContents(), rows);
   await page.reload();
-  await awaitRows(200);
-  assert.deepEqual(await page.locator("li").allTextContents(), rows.slice(-200));
+  await awaitRows(201);
+  assert.deepEqual(await page.locator("li").allTextContents(), ["Older statuses are not shown.", ...rows.slice(-200)]);
   assert.deepEqual(errors, []);
 } finally {
   await browser.close();

@@ -79,7 +79,7 @@ func (s *Subscription) Place() (p streampos.Position, ok bool) {
 func (s *Subscription) Began() (p streampos.Position, ok bool) { return s.start, s.hasStart }
 
 // HasOlder reports whether statuses are stored before those that the subscription's rewind has
-// selected. It is valid from the first delivery on.
+// selected, or more runs than text=live has sent. It is valid from the first delivery on.
 func (s *Subscription) HasOlder() bool { return s.hasOlder.Load() }
 
 // Live reports whether s has caught up, so that the topic delivers to its receiver directly.

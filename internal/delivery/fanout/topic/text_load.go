@@ -103,7 +103,13 @@ func (t *textStage) hasToSend(keptBytes int) bool {
 
 // open loads the runs that an opening selects.
 func (t *textStage) open(opening livetext.Opening) error {
-	ids, err := retried(t, func() ([]string, error) { return opening.Runs(t.ctx, t.source, t.conversation()) })
+	ids, err := retried(t, func() ([]string, error) {
+		ids, omitsEnded, err := opening.Runs(t.ctx, t.source, t.conversation())
+		if omitsEnded {
+			t.sub.hasOlder.Store(true)
+		}
+		return ids, err
+	})
 	if errors.Is(err, livetext.ErrUnavailable) {
 		return nil
 	}

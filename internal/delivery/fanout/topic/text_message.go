@@ -97,6 +97,7 @@ func (t *textStage) addLocked(pieces []livetext.Piece) {
 func (t *textStage) addRunLocked(run status.Run) {
 	run.Parts = nil
 	run.PartCategories = nil
+	run.PartOrder = nil
 	run.Omitted = nil
 	run.UpToSeq = 0
 	run.Epoch = ""
