@@ -33,7 +33,9 @@ export function shownRunsOf(site: Site, conversation: string | undefined, option
 }
 
 function withSteps(jobs: RunsView, waiting: RunsView, limit = 50): RunsView {
-  const steps = waiting.runs.filter(({ id, parent }) => parent !== undefined && !jobs.runs.some((job) => job.id === id));
+  const steps = waiting.runs.filter(
+    ({ id, parent }) => parent !== undefined && !jobs.runs.some((job) => job.id === id),
+  );
   const runs = [...steps, ...jobs.runs];
   runs.sort((a, b) => b.startedAt.getTime() - a.startedAt.getTime());
   const { state, reason } = jobs.state === "live" ? waiting : jobs;

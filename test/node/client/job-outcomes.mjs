@@ -104,6 +104,11 @@ function performerOf(t, world, seen, shutdown) {
     },
     notice_stop: (job) => until(() => job.signal.aborted, "the job's signal"),
     read_signal: (job) => void job.signal,
+    check_signal: (job) => job.signal.throwIfAborted(),
+    fetch_signal({ signal }) {
+      signal.throwIfAborted();
+      return new Request("http://127.0.0.1/", { signal });
+    },
     begin_shutdown: () => shutdown.abort(),
     deadline(job) {
       shutdown.abort(new DOMException("deadline", "TimeoutError"));

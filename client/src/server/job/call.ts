@@ -194,7 +194,7 @@ function jobOf(delivery: Delivery): Job {
       return Number(attempt.run.retries ?? 0);
     },
     get signal() {
-      return delivery.readSignal();
+      return delivery.workSignal.read();
     },
     part: (name) => ({ write: (text) => output.write(name, text ?? "") }),
     stream: (source, options = {}) => delivery.track(writeStream(delivery, get, source, options)),

@@ -20,6 +20,7 @@ import { report } from "./report.ts";
 import { graceMillis, type Requests } from "./requests.ts";
 import { type ResultOwner, storedFormOf } from "./result.ts";
 import type { JobOptions, ResultCodec, Retry } from "./types.ts";
+import { WorkSignal } from "./work-signal.ts";
 
 /** A run to work on. */
 export interface Target {
@@ -57,12 +58,12 @@ export class Delivery {
   /** The steps that have not reported yet. */
   readonly #steps = new Set<Delivery>();
   readonly #aborted = new AbortController();
+  readonly workSignal = new WorkSignal(this.#aborted.signal);
   #phase: "starting" | "working" | "reporting" = "starting";
   /** What the work of this step's job threw while the step was running. */
   #parentExit: Exit | undefined;
   #reported: Promise<void> = Promise.resolve();
   #isQuiet = false;
-  #hasReadSignal = false;
   /** Whose `commit` has passed the point of no return in this attempt. */
   #committedBy: "work" | "step" | undefined;
   #mayBeCutShort = false;
@@ -77,12 +78,6 @@ export class Delivery {
 
   get signal(): AbortSignal {
     return this.#aborted.signal;
-  }
-
-  /** The signal, for the work. */
-  readSignal(): AbortSignal {
-    this.#hasReadSignal = true;
-    return this.signal;
   }
 
   noteCommit(): void {
@@ -206,7 +201,7 @@ export class Delivery {
     const outer = this.#outer();
     if (this.#committedBy || outer.some((one) => one.#committedBy === "work")) return false;
     const ignoresCancel = this.target.options.cancelable === false && !this.signal.aborted;
-    return !ignoresCancel && [this, ...outer].some((one) => one.#hasReadSignal && one.signal.aborted);
+    return !ignoresCancel && [this, ...outer].some((one) => one.workSignal.mayHaveCutShort);
   }
 
   /** The steps and the job that this step is inside. */
