@@ -147,6 +147,17 @@ def test_an_item_that_resembles_a_models_neither_fails_ends_nor_cuts_an_answer(s
         read("cut", cut_answer(name) + LOOKALIKES["own"], text=text_in(name))
 
 
+@pytest.mark.parametrize("name", FORMATS)
+def test_an_item_of_an_unknown_type_changes_nothing_wherever_it_is(sw, c, name):
+    def read(id, items, at):
+        return sw.job(c, f"{id} {at}", lambda job: job.stream([*items[:at], {"type": "new_kind"}, *items[at:]]))
+
+    for at in range(len(whole_answer(name)) + 1):
+        assert read("whole", whole_answer(name), at) == "aa"
+        with pytest.raises(StreamError, match="closed before its ending"):
+            read("cut", cut_answer(name), at)
+
+
 class Touchy:
     def refuse(self, *_):
         raise RuntimeError("do not look")
@@ -196,7 +207,9 @@ def test_an_answer_of_openai_or_anthropic_may_follow_another_and_other_text_is_r
 
 
 def test_other_items_need_the_option_text_unless_a_models_follow(streamed):
-    for id, items in enumerate([["a", {"word": "b"}], [{"word": "b"}, {"choices": []}], [7]]):
+    ai_sdk = [{"type": "start"}, {"type": "text-delta", "id": "0", "delta": "a"}, {"type": "finish"}]
+    all_skipped = [ai_sdk, [{"choices": []}, {"word": "b"}], [{"type": "response.note"}, ""]]
+    for id, items in enumerate([["a", {"word": "b"}], [{"word": "b"}, {"choices": []}], [7], *all_skipped]):
         with pytest.raises(TypeError, match="pass `text`"):
             streamed(id, items)
     assert streamed("bare", [{"word": "b"}, {"choices": [{"text": "a"}]}]).result == "a"

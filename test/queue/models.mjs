@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
+import { createAnthropic } from "@ai-sdk/anthropic";
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
 import { AIMessage, AIMessageChunk, ToolMessage } from "@langchain/core/messages";
 import { FakeListChatModel } from "@langchain/core/utils/testing";
@@ -274,6 +275,34 @@ test("a host's error before any other item fails the job, also with the option t
   assert.equal((await streamed(t, () => [...itemsOf("chat", "error"), "a"], { text: (item) => item.error ? "" : item })).result, "a");
 });
 
+const uiShape = [[{ type: "start" }, { type: "start-step" }, { type: "text-start", id: "t" }], { type: "text-delta", id: "t", delta: "a" }, [{ type: "finish-step" }, { type: "finish" }]];
+
+for (const [name, [start, token, end]] of Object.entries({ ...shapes, "ai's UI message stream": uiShape })) {
+  test(`${name}: an item of an unknown type changes nothing, wherever it is`, MAY_HANG, async (t) => {
+    const { worker, c } = await begin(t);
+    const whole = [...start, token, ...end];
+    const read = (id, items, at) => worker.job(c, `${id}${at}`, (job) => job.stream(items.toSpliced(at, 0, { type: "new-kind" })), { onError: String });
+    for (let at = 0; at <= whole.length; at++) {
+      assert.equal(await read("whole", whole, at), "a", `at ${at}`);
+      await assert.rejects(read("cut", [...start, token], at), { code: "stream_cut" }, `at ${at}`);
+    }
+  });
+}
+
+test("ai: the UI message stream of Anthropic's provider has its text and its ending", MAY_HANG, async (t) => {
+  for (const [steps, state, parts] of [
+    [["text a", "end end_turn"], "completed", { answer: "a" }],
+    [["text a", "end max_tokens"], "completed", { answer: "a", "answer.stopped_early": "length: length" }],
+    [["text a"], "failed", { answer: "a" }],
+    [[], "failed", {}],
+  ]) {
+    const body = itemsOf("anthropic", "begin", ...steps).map((event) => `data: ${JSON.stringify(event)}\n\n`).join("");
+    const model = createAnthropic({ apiKey: "none", baseURL: "http://127.0.0.1", fetch: async () => new Response(body) })("m");
+    const run = await streamed(t, () => streamText({ model, messages, maxOutputTokens: 99, onError() {} }).toUIMessageStream());
+    assert.deepEqual([run.state, run.parts], [state, parts]);
+  }
+});
+
 const wholeAnswer = (name) => shapes[name].flat();
 
 test("an answer of OpenAI, Anthropic or the AI SDK may follow another, and other text is reported", MAY_HANG, async (t) => {
@@ -286,7 +315,7 @@ test("an answer of OpenAI, Anthropic or the AI SDK may follow another, and other
 });
 
 test("other items need the option text, unless a model's follow", MAY_HANG, async (t) => {
-  for (const items of [["a", { word: "b" }], [{ word: "b" }, { type: "start" }, { choices: [] }], [7]]) {
+  for (const items of [["a", { word: "b" }], [{ word: "b" }, { type: "start" }, { choices: [] }], [7], [{ type: "start" }, { word: "b" }], [{ type: "response.note" }, ""]]) {
     assert.match((await streamed(t, () => items)).error, /pass the option text/);
   }
   assert.equal((await streamed(t, () => [{ type: "start" }, "a", { type: "done" }])).result, "a");

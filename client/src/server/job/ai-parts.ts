@@ -5,6 +5,7 @@ import { ended, failureOf, type Fields, hasOnly, type ModelEvent, readError, str
 import { isFailureReason } from "./model-reasons.ts";
 
 const contentType = /^(text|reasoning|tool|data|source|message)-|^(source|file|raw|reset-step)$/;
+const blockType = /^(text|reasoning)-(start|delta|end)$/;
 
 /** For a stream that has only the SDK's parts. */
 export const readAiPart = (part: Fields): ModelEvent => ({
@@ -27,7 +28,17 @@ export function readPossibleAiPart(part: Fields, isExpected: boolean): ModelEven
   if (type === "finish" || type === "finish-step") {
     return "finishReason" in part || hasOnly(part, "type", "messageMetadata") ? readAiPart(part) : undefined;
   }
-  return typeof type === "string" && contentType.test(type) ? readAiPart(part) : readError(part, isExpected);
+  const isContent = typeof type === "string" && (contentType.test(type) || (type === "custom" && "kind" in part));
+  return isContent ? readAiPart(part) : readError(part, isExpected);
+}
+
+/** Whether a part has more of the SDK's shape than its `type`. */
+export function hasAiShape(part: Fields): boolean {
+  const { type, id, toolCallId, finishReason, errorText } = part;
+  if (typeof type !== "string") return false;
+  if (blockType.test(type)) return typeof id === "string";
+  if (type.startsWith("tool-")) return typeof toolCallId === "string";
+  return type === "finish" ? typeof finishReason === "string" : type === "error" && typeof errorText === "string";
 }
 
 /** The SDK goes on after a chunk that it cannot read, and passes on a host's error of any type. */

@@ -2,7 +2,7 @@
 
 import type { EarlyStop } from "../../runs/early-stop.ts";
 import { fieldsOf } from "../../status.ts";
-import { readAiPart, readPossibleAiPart } from "./ai-parts.ts";
+import { hasAiShape, readAiPart, readPossibleAiPart } from "./ai-parts.ts";
 import { type AnswerState, type Failure, type Format, type ModelEvent, readFirstError } from "./model-events.ts";
 import { formats } from "./model-formats.ts";
 import { fieldsOfPair } from "./model-langchain.ts";
@@ -31,6 +31,8 @@ export class Ending {
   hasIgnoredText = false;
   readonly #isAiResult: boolean;
   #answer: Answer;
+  /** An unknown item has followed this hint. It applies again if one of the AI SDK's parts comes next. */
+  #droppedHint: Answer | undefined;
   /** It counts unless the model goes on. */
   #possibleFailure: Failure | undefined;
   /** It has the form of the host's errors, and counts unless the model's text follows. */
@@ -40,6 +42,7 @@ export class Ending {
   #hasKnownShape = false;
   #beganWithOtherItem = false;
   #wasCut = false;
+  #hasObjects = false;
   #isEmpty = true;
 
   /** The stream of the AI SDK's result has no other items. */
@@ -62,6 +65,11 @@ export class Ending {
     return this.#beganWithOtherItem && !this.hasModelItems;
   }
 
+  /** The stream has items that are not text, and none has had a model's text, beginning or ending. */
+  get hasOnlySkippedObjects(): boolean {
+    return this.#hasObjects && !this.hasModelItems;
+  }
+
   /** The stream's format, without regard to a hint. */
   get #format(): Format | undefined {
     return (this.#answer.beforeHint ?? this.#answer).format;
@@ -74,6 +82,7 @@ export class Ending {
     const [format, event] = (isPlain ? undefined : this.#recognize(item)) ?? [];
     if (format !== readPossibleAiPart) this.#dropHint();
     if (isPlain) return undefined;
+    this.#hasObjects = true;
     if (format && event) this.#follow(format, event);
     else this.#beganWithOtherItem ||= !this.#hasKnownShape;
     return event;
@@ -94,6 +103,7 @@ export class Ending {
   #recognize(item: unknown): [Format, ModelEvent] | undefined {
     try {
       const fields = Array.isArray(item) ? fieldsOfPair(item) : fieldsOf(item);
+      if (this.#droppedHint?.beforeHint === this.#answer && hasAiShape(fields)) this.#answer = this.#droppedHint;
       for (const format of this.#isAiResult ? [readAiPart] : formats) {
         const event = format(fields, format === this.#answer.format);
         if (!event) continue;
@@ -140,6 +150,7 @@ export class Ending {
 
   #dropHint(): void {
     if (!this.#answer.beforeHint) return;
+    this.#droppedHint = this.#answer;
     this.#answer = this.#answer.beforeHint;
     this.#possibleFailure = undefined;
   }

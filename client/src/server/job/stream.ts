@@ -119,6 +119,7 @@ async function* piecesOf<T>(
   if (ending.isUnreadable && !options.text) bad(notTextMessage);
   const isCut = ending.isEmpty ? (options.requireEnd ?? (isResult || isFromSdk(fields))) : ending.isMissing;
   if (isCut && options.requireEnd !== false) throw streamError("stream_cut", cutMessage);
+  if (ending.hasOnlySkippedObjects && written === "" && !options.text) bad(notTextMessage);
   if (ending.hasModelItems) gaps.endStream();
   const rest = decoder.decode();
   yield rest;

@@ -33,6 +33,7 @@ class StreamReader:
         self._has_known_shape = False
         self._has_model_items = False
         self._unreadable: TypeError | None = None  # it counts unless a model's item follows
+        self._skipped: type | None = None  # of the first item that is not text
         self._is_empty = True
         self._has_text = False
         self._was_cut = False
@@ -55,12 +56,12 @@ class StreamReader:
     def _piece_of(self, item: object, event: ModelEvent | None) -> str:
         if self._text:
             return text_of(self._text(item))
+        if item is not None and not _is_text(item):
+            self._skipped = self._skipped or type(item)
         own_text = item if event is None else event.text
         if own_text is None or _is_text(own_text):
             return text_of(own_text)
-        error = TypeError(
-            f"the stream has a {type(own_text).__name__}: pass `text`, a function that returns an item's text"
-        )
+        error = _not_text(type(own_text))
         if event is not None:
             raise error
         if not self._has_known_shape:
@@ -121,6 +122,8 @@ class StreamReader:
             raise self._unreadable
         if self._is_cut() and self._require_end is not False:
             raise StreamError(_CUT, code="stream_cut")
+        if self._skipped and not self._has_model_items and not self._has_text:
+            raise _not_text(self._skipped)
         if self._has_model_items:
             self.gaps.end_stream()
         if stop := lasting(self.early_stop):
@@ -134,6 +137,10 @@ class StreamReader:
         if self._is_empty:
             return self._is_from_sdk or self._require_end is True
         return self._was_cut or self._state == "open"
+
+
+def _not_text(kind: type) -> TypeError:
+    return TypeError(f"the stream has a {kind.__name__}: pass `text`, a function that returns an item's text")
 
 
 def _module_of(items: object) -> object:
