@@ -138,3 +138,34 @@ test("a reader ends with the writer's text and state, however its parts lag", as
     }),
   );
 });
+
+test("drafts in custom events and patches all arrive in their places, and take little space", () => {
+  const parts: Record<string, string> = {};
+  const writer = new EventWriter(
+    {
+      part: (name) => ({ write: (text) => void (parts[name] = (parts[name] ?? "") + text), flush: async () => {} }),
+      replace: (name, text) => void (parts[name] = text),
+    },
+    undefined,
+  );
+  const live = new EventReader(runOf({}));
+  const [written, read]: [AgentEvent[], AgentEvent[]] = [[], []];
+  for (let index = 0; index < 1_500; index++) {
+    const value = "abc ".repeat(index);
+    const patch = [{ op: "replace", path: "/draft", value }];
+    for (const event of [
+      { type: "CUSTOM", timestamp: index, name: "draft", value },
+      { type: "STATE_DELTA", delta: patch },
+      { type: "CUSTOM", name: "row", value: { index } },
+      { type: "ACTIVITY_DELTA", messageId: "a", activityType: "draft", patch },
+    ]) {
+      written.push(event);
+      writer.write(event);
+    }
+    if (index % 100 === 0) read.push(...live.read(runOf(parts)));
+  }
+  writer.flush();
+  assert.ok(Object.values(parts).join("").length < 2_000_000);
+  assert.deepEqual([...read, ...live.read(runOf(parts))], written);
+  assert.deepEqual(new EventReader(runOf({})).read(runOf(parts)), written);
+});

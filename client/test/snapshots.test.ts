@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { readUIMessageStream, type UIMessageChunk } from "ai";
 import * as fc from "fast-check";
 import { type Chunk, subjectOf } from "../src/ai/format.ts";
 import { ChunkReader } from "../src/ai/reader.ts";
@@ -58,6 +59,52 @@ test("a reader has the latest versions whenever it reads, and they take bounded 
     assert.ok(Object.values(parts).join("").length < 70_000 + 2 * 10_200 * messageOf(written).length);
   });
   await fc.assert(property, { seed: 1, numRuns: 40 });
+});
+
+async function metadataOf(chunks: readonly Chunk[]): Promise<unknown> {
+  const stream = new ReadableStream<UIMessageChunk>({
+    start: (queue) => (chunks.forEach((chunk) => queue.enqueue(chunk as UIMessageChunk)), queue.close()),
+  });
+  let metadata: unknown;
+  for await (const message of readUIMessageStream({ stream })) metadata = message.metadata;
+  return metadata;
+}
+
+test("the SDK merges what a reader gets into the same metadata, and a draft in it takes little space", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const key = fc.constantFrom("a", "b", "c");
+  const leaf = fc.constantFrom<unknown>(null, 1, "x", [1], [2], {});
+  const inner = fc.dictionary(key, fc.oneof(leaf, fc.dictionary(key, leaf)), { noNullPrototype: true });
+  const step = fc.record({
+    type: fc.constantFrom("start", ...Array.from({ length: 9 }, () => "message-metadata")),
+    messageMetadata: fc.dictionary(key, fc.oneof(leaf, inner), { noNullPrototype: true }),
+  });
+  const drafts = Array.from({ length: 40 }, (_, index) => ({
+    type: "message-metadata",
+    messageMetadata: { draft: `${index}`.padEnd(10_000, "x") },
+  }));
+  const property = fc.asyncProperty(fc.array(step, { maxLength: 12, size: "max" }), async (steps) => {
+    const parts: Record<string, string> = {};
+    const run = {
+      part: (name: string) => ({ write: (text: string) => (parts[name] = (parts[name] ?? "") + text) }),
+      replace: (name: string, text: string) => (parts[name] = text),
+    };
+    const writer = new ChunkWriter(run as unknown as WorkerRun, undefined);
+    const reader = new ChunkReader();
+    const written = [...steps.slice(0, 2), ...drafts, ...steps.slice(2)];
+    const read = written.flatMap((chunk, index) => {
+      writer.write(chunk);
+      if (index % 2 === 0) t.mock.timers.tick(100);
+      return reader.read(runOf(parts));
+    });
+    t.mock.timers.tick(100);
+    const expected = await metadataOf(written);
+    assert.deepEqual(await metadataOf([...read, ...reader.read(runOf(parts))]), expected);
+    writer.flush();
+    assert.deepEqual(await metadataOf(new ChunkReader().read(runOf(parts))), expected);
+    assert.ok(Object.values(parts).join("").length < 100_000);
+  });
+  await fc.assert(property, { seed: 1, numRuns: 60 });
 });
 
 test("a reader gets every transient chunk in its place, and they take bounded space", async () => {

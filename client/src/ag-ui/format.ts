@@ -19,6 +19,8 @@ export interface ResumeEntry {
 export const agUiFormat = "ag-ui";
 /** The type of the records that stand for a snapshot in another part, and of the record there. */
 export const snapshotType = "snapshot";
+/** The type of the records that have only what differs from an earlier patch. */
+export const editType = "edit";
 
 const deltaTypes = new Set([
   "TEXT_MESSAGE_CONTENT",

@@ -1,10 +1,12 @@
 // Reads one attempt of a turn as a valid AG-UI run, while its parts grow. Pure.
 
+import { TransientReader, warnOfGap } from "../ai/transient.ts";
 import { entryOf, hasEnded, type Run } from "../runs/run.ts";
 import { fieldsOf } from "../status.ts";
+import { EditDecoder, type Piece } from "../turns/edits.ts";
 import { readRecord, RecordDecoder } from "../turns/records.ts";
 import { chatPart, errorOf, inputOf } from "../turns/turn.ts";
-import { type AgentEvent, deltaField, listOf, snapshotType, subjectOf } from "./format.ts";
+import { type AgentEvent, deltaField, editType, listOf, snapshotType, subjectOf } from "./format.ts";
 import { compactType, expanded } from "./repeats.ts";
 import { Unfinished } from "./unfinished.ts";
 
@@ -24,6 +26,9 @@ export function finishOf({ parts }: Run): AgentEvent | undefined {
   return last?.type === "RUN_FINISHED" ? last : undefined;
 }
 
+const eventOf = ({ event, data }: Piece, field: unknown): AgentEvent =>
+  ({ ...fieldsOf(event), [String(field)]: data }) as AgentEvent;
+
 interface Snapshot {
   readonly text: string | undefined;
   readonly record: Record<string, unknown> | undefined;
@@ -34,6 +39,8 @@ interface Snapshot {
 export class EventReader {
   readonly #decoder: RecordDecoder;
   readonly #unfinished: Unfinished;
+  readonly #transient = new TransientReader(warnOfGap);
+  readonly #patches = new EditDecoder();
   readonly #snapshots = new Map<string, Snapshot>(); // by part
   readonly #ahead = new Set<string | undefined>(); // subjects whose snapshot came from later in the turn
   #waiting: AgentEvent[] = []; // behind a reference to a snapshot that has not arrived
@@ -63,8 +70,12 @@ export class EventReader {
   /** The agent's events that are new since the last call. Throws for an invalid record. */
   read(run: Run): AgentEvent[] {
     const text = entryOf(run.parts, chatPart) ?? "";
-    const stored = [...this.#waiting, ...(this.#decoder.decode(text.slice(this.#length)) as AgentEvent[])];
-    this.#length = Math.max(this.#length, text.length);
+    const stored = [...this.#waiting];
+    for (const { at, chunk } of this.#transient.read(run.parts, text.length)) {
+      this.#decodeUpTo(at, text, stored);
+      stored.push(eventOf(chunk, "value"));
+    }
+    this.#decodeUpTo(text.length, text, stored);
     const blocked = isOver(run)
       ? -1
       : stored.findIndex((event) => event.type === snapshotType && this.#resolve(run, event) === undefined);
@@ -91,6 +102,13 @@ export class EventReader {
       ? { type: "RUN_ERROR", message: error.message, code: run.state }
       : { ...finished, outcome: { type: "cancelled" } };
     return [...ends, ...this.#unfinished.results(error !== undefined), isPast ? finished : last];
+  }
+
+  #decodeUpTo(end: number, text: string, events: AgentEvent[]): void {
+    for (const event of this.#decoder.decode(text.slice(this.#length, end)) as AgentEvent[]) {
+      events.push(event.type === editType ? eventOf(this.#patches.decode(event.edit), event.field) : event);
+    }
+    this.#length = Math.max(this.#length, end);
   }
 
   #whole(run: Run, event: AgentEvent): AgentEvent {

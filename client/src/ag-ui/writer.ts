@@ -2,11 +2,14 @@
 //
 // The first snapshots are appended like any event. Once they have used up a budget, each subject
 // gets a part that is replaced, and only a short reference is appended, which keeps the order.
+// Custom events then go to the log of transient data, and long patches are stored as edits.
 
 import type { WorkerRun } from "../server/run.ts";
+import { TransientLog } from "../server/transient.ts";
+import { EditEncoder, type Piece } from "../turns/edits.ts";
 import { RecordEncoder, recordOf } from "../turns/records.ts";
 import { chatPart } from "../turns/turn.ts";
-import { type AgentEvent, deltaField, snapshotType, subjectOf } from "./format.ts";
+import { type AgentEvent, deltaField, editType, listOf, snapshotType, subjectOf } from "./format.ts";
 import { Repeats } from "./repeats.ts";
 
 /** The characters of snapshots that are appended. */
@@ -15,6 +18,13 @@ const appendedBudget = 65_536;
 const replaceMillis = 100;
 /** Of the 256 parts that a run may have by default. */
 const maxSnapshots = 200;
+/** The characters of long patches that are appended whole. */
+const patchBudget = 1_048_576;
+const longPatch = 256;
+
+function pieceOf({ value, ...event }: AgentEvent): Piece {
+  return { type: `custom ${String(event.name)}`, event, data: value };
+}
 
 export class EventWriter {
   readonly #run: Pick<WorkerRun, "part" | "replace">;
@@ -23,7 +33,11 @@ export class EventWriter {
   readonly #encoder = new RecordEncoder(deltaField);
   readonly #parts = new Map<string, string>(); // by subject
   readonly #unsent = new Map<string, AgentEvent>(); // by part
+  readonly #log: TransientLog;
+  readonly #patches = new EditEncoder();
   #budget = appendedBudget;
+  #patchBudget = patchBudget;
+  #length = 0; // of the part `chat`
   #version = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -31,12 +45,17 @@ export class EventWriter {
     this.#run = run;
     this.#repeats = repeats;
     this.#options = { category };
+    this.#log = new TransientLog(run, category);
   }
 
   write(event: AgentEvent): void {
-    this.#run
-      .part(chatPart, this.#options)
-      .write(this.#encoder.encode(this.#reference(event) ?? this.#repeats.event(event)));
+    const stored = this.#reference(event) ?? this.#repeats.event(event);
+    if (stored.type === "CUSTOM" && stored.value !== undefined && this.#log.isNeededFor(stored)) {
+      return this.#log.write(pieceOf(stored), this.#length);
+    }
+    const text = this.#encoder.encode(this.#edit(stored) ?? stored);
+    this.#run.part(chatPart, this.#options).write(text);
+    this.#length += text.length;
   }
 
   /** Queues the waiting snapshots. Call it before the run ends. */
@@ -44,11 +63,24 @@ export class EventWriter {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     try {
+      this.#log.seal();
       for (const [part, snapshot] of this.#unsent) this.#run.replace(part, recordOf(snapshot), this.#options);
     } catch {
       // The run takes no more text. Its signal or its end reports why.
     }
     this.#unsent.clear();
+  }
+
+  /** A patch may replace a whole draft after each token. Undefined if the event itself is to be appended. */
+  #edit(patch: AgentEvent): AgentEvent | undefined {
+    const length = patch.type === "STATE_DELTA" || patch.type === "ACTIVITY_DELTA" ? recordOf(patch).length : 0;
+    if (length < longPatch) return undefined;
+    this.#patchBudget -= length;
+    if (this.#patchBudget >= 0) return undefined;
+    const field = patch.type === "STATE_DELTA" ? "delta" : "patch";
+    const { [field]: data, ...event } = patch;
+    const type = [subjectOf(patch), ...listOf(data).map(({ path }) => path)].join(" ");
+    return { type: editType, field, edit: this.#patches.encode({ type, event, data }) };
   }
 
   /** Undefined if the event itself is to be appended. */

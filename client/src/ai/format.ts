@@ -39,9 +39,12 @@ export class ChunkDecoder extends RecordDecoder {
   }
 }
 
-/** Names what a chunk is a version of: a data part with an id, or a tool's output. Undefined for other chunks. */
+export const metadataSubject = "message-metadata";
+
+/** Names what a chunk is a version of: a data part with an id, a tool's output, or the message's metadata. */
 export function subjectOf(chunk: Chunk): string | undefined {
   const { id, toolCallId, transient } = fieldsOf(chunk);
+  if (chunk.type === "message-metadata") return metadataSubject;
   if (chunk.type.startsWith("tool-output-")) return JSON.stringify([toolCallId]);
   return chunk.type.startsWith("data-") && id != null
     ? JSON.stringify([chunk.type, id, transient === true])

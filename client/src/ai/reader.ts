@@ -5,10 +5,7 @@ import { entryOf, type Run } from "../runs/run.ts";
 import { readRecord } from "../turns/records.ts";
 import { chatPart } from "../turns/turn.ts";
 import { type Chunk, ChunkDecoder, isFinalOutput, snapshotPrefix, subjectOf } from "./format.ts";
-import { TransientReader } from "./transient.ts";
-
-const warnOfGap = (): void =>
-  console.warn("statuswire: this page has missed transient data of an answer, because it fell too far behind");
+import { TransientReader, warnOfGap } from "./transient.ts";
 
 export class ChunkReader {
   readonly #decoder = new ChunkDecoder();

@@ -1,18 +1,19 @@
 // Writes an AI SDK message stream to a run's parts.
 //
-// A tool may yield its whole output again and again, and a data part may be sent again with the
-// same id. The first versions are appended like any chunk. Once they have used up a budget,
+// A tool may yield its whole output again and again, and a data part or the message's metadata
+// may be sent again. The first versions are appended like any chunk. Once they have used up a budget,
 // each subject gets a part of its own that is replaced, and only its last version is appended.
 // Transient data has a budget too, and then goes to a log of its own.
 
-import { type Chunk, ChunkEncoder, isFinalOutput, snapshotPrefix, subjectOf } from "../ai/format.ts";
+import { type Chunk, ChunkEncoder, isFinalOutput, metadataSubject, snapshotPrefix, subjectOf } from "../ai/format.ts";
 import { isTransient } from "../ai/transient.ts";
 import { recordOf } from "../turns/records.ts";
 import { chatPart } from "../turns/turn.ts";
+import { mergedMetadata } from "./metadata.ts";
 import type { WorkerRun } from "./run.ts";
 import { TransientLog } from "./transient.ts";
 
-/** The characters of later versions that are appended, and also those of transient data. */
+/** The characters of later versions that are appended. */
 const appendedBudget = 65_536;
 /** A part is replaced no more often, because every version goes to every viewer whole. */
 const replaceMillis = 100;
@@ -36,7 +37,6 @@ export class ChunkWriter {
   readonly #freeParts: string[] = [];
   readonly #log: TransientLog;
   #budget = appendedBudget;
-  #transientBudget = appendedBudget;
   #length = 0; // of the part `chat`
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -48,6 +48,7 @@ export class ChunkWriter {
 
   write(chunk: Chunk): void {
     if (isTransient(chunk)) return this.#writeTransient(chunk);
+    if (chunk.type === "start") this.#settle(metadataSubject); // it may have newer metadata
     if (boundaries.has(chunk.type)) this.flush();
     if (chunk.type === "reset-step") this.#seen.clear();
     const subject = subjectOf(chunk);
@@ -67,10 +68,14 @@ export class ChunkWriter {
     this.#log.seal();
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    for (const [subject, { record }] of this.#snapshots) {
-      this.#release(subject);
-      this.#append(JSON.parse(record.slice(1)) as Chunk);
-    }
+    for (const subject of this.#snapshots.keys()) this.#settle(subject);
+  }
+
+  #settle(subject: string): void {
+    const record = this.#snapshots.get(subject)?.record;
+    if (record === undefined) return;
+    this.#release(subject);
+    this.#append(JSON.parse(record.slice(1)) as Chunk);
   }
 
   #append(chunk: Chunk): void {
@@ -80,9 +85,8 @@ export class ChunkWriter {
   }
 
   #writeTransient(chunk: Chunk): void {
-    if (this.#transientBudget >= 0) this.#transientBudget -= recordOf(chunk).length;
-    if (this.#transientBudget >= 0) this.#append(chunk);
-    else this.#log.write(chunk, this.#length);
+    if (this.#log.isNeededFor(chunk)) this.#log.write(chunk, this.#length);
+    else this.#append(chunk);
   }
 
   /** False if the version is to be appended. */
@@ -90,8 +94,13 @@ export class ChunkWriter {
     this.#budget -= record.length;
     const known = this.#snapshots.get(subject);
     if (this.#budget >= 0 || (known === undefined && this.#snapshots.size >= maxSnapshots)) return false;
+    const whole = known && subject === metadataSubject ? mergedMetadata(known.record, record) : record;
+    if (whole === undefined) {
+      this.#settle(subject);
+      return false;
+    }
     const part = known?.part ?? this.#freeParts.pop() ?? `${snapshotPrefix}${this.#snapshots.size}`;
-    this.#snapshots.set(subject, { part, record, isSent: false });
+    this.#snapshots.set(subject, { part, record: whole, isSent: false });
     this.#timer ??= setTimeout(() => this.#send(), replaceMillis);
     return true;
   }

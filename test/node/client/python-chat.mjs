@@ -109,6 +109,21 @@ const turns = {
     ...[..."abcdefgh"].map((letter) => ({ type: "data-image", data: letter.repeat(300_000), transient: true })),
     { type: "finish" },
   ]],
+  metadata: ["chat", chatRequest, [
+    ...versions((draft) => ({ type: "message-metadata", messageMetadata: { code: { draft, [draft.slice(0, 2)]: null } } })),
+    ...[{ code: null }, { code: { a: 1 } }, { code: { b: [1] } }, { code: { b: [2] } }].map((messageMetadata) => ({ type: "message-metadata", messageMetadata })),
+    { type: "start", messageMetadata: { code: 1 } },
+    { type: "finish" },
+  ]],
+  drafts: ["ag_ui", (threadId) => ({ input: { threadId, runId: "r", messages: [] } }), [
+    ...versions((value) => [
+      { type: "CUSTOM", name: "draft", value },
+      { type: "CUSTOM", timestamp: 1, name: "wrapped", value: { value } },
+      { type: "STATE_DELTA", delta: [{ op: "replace", path: "/draft", value: value.repeat(3) }] },
+      { type: "ACTIVITY_DELTA", messageId: "a", activityType: "draft", patch: [{ op: "replace", path: "/draft", value: value.padEnd(27_000) }] },
+    ]).flat(),
+    finished,
+  ]],
   approvals: ["chat", chatRequest, [
     ...["a", "b", "c"].flatMap((id) => [{ type: "tool-input-available", toolCallId: id, toolName: "pay", input: {} }, { type: "tool-approval-request", toolCallId: id, approvalId: `q${id}` }]),
     { type: "tool-approval-response", approvalId: "qb", approved: true },
@@ -142,6 +157,27 @@ test("the AG-UI client reads a Python agent and resumes its interrupt", MAY_HANG
   await agent.runAgent({ resume: [{ interruptId: "i1", status: "resolved", payload: { approved: true } }] });
   assert.deepEqual(agent.messages.map(({ content }) => content), ["Refund", "hm", awkward.join(""), "paid"]);
 });
+
+for (const write of [inPython, inNode]) {
+  test(`${write.name}: a draft of 6 kB that is sent after each token does not use up the run`, MAY_HANG, async (t) => {
+    const threadId = `long-draft-${write.name}`;
+    const drafts = Array.from({ length: 1_500 }, (_, n) => "abc ".repeat(n + 1));
+    await server.conversations.create(threadId, "alice");
+    const client = await connect({ servers: server.ws, WebSocket, token: await server.sign("alice", 3_600) });
+    const events = [...drafts.map((value) => ({ type: "CUSTOM", name: "draft", value })), finished];
+    const agent = new StatuswireAgent({ client, threadId, send: (request) => write("ag_ui", threadId, request, events) });
+    t.after(() => (agent.close(), client.close()));
+    const seen = [];
+    await agent.runAgent({}, { onCustomEvent: ({ event }) => void seen.push(event.value) });
+    assert.deepEqual(seen, drafts);
+
+    const chatId = `${threadId}-metadata`;
+    await server.conversations.create(chatId, "alice");
+    await write("chat", chatId, chatRequest(), drafts.map((draft) => ({ type: "message-metadata", messageMetadata: { draft } })));
+    const { state, parts } = await publisher.getRun(chatId, "r");
+    assert.deepEqual([state, parts.chat.endsWith(`"${drafts.at(-1)}"}}\n`)], ["completed", true]);
+  });
+}
 
 test("both libraries add a turn to saved messages in the same way", MAY_HANG, async () => {
   const part = (state, more) => ({ type: "tool-refund", toolCallId: "t", input: {}, state, ...more });

@@ -13,13 +13,18 @@ from .admission import LABEL, TurnRequest, start_turn
 from .ag_ui_filter import DELTA_FIELDS, EventFilter, clean, normalized, subject_of
 from .approvals import Approval, find, newest_before
 from .decisions import Decision, same
+from .edits import EditEncoder
 from .records import APPENDED_BUDGET, MAX_SNAPSHOTS, json_form, line_of, read_record, record_of
 from .repeats import Repeats
 from .schemas import rules_of
 from .tool_errors import ToolErrors
+from .transient import TransientLog
 from .turn import Answer
 
 _ENTRY_FIELD = "statuswire_resume"
+_PATCH_FIELDS = {"STATE_DELTA": "delta", "ACTIVITY_DELTA": "patch"}
+_PATCH_BUDGET = 1 << 20  # the characters of long patches that are appended whole
+_LONG_PATCH = 256
 
 
 def ag_ui(self: Session, conversation: Id, request: object, options: TurnOptions) -> Call[Answer]:
@@ -130,6 +135,11 @@ def _approval_of(interrupt: Object) -> Approval:
     return Approval(interrupt["id"], str(interrupt.get("message") or reason or "Continue?"), None, metadata)
 
 
+def _piece_of(kind: str, event: Object, field: str) -> Object:
+    others = {name: value for name, value in event.items() if name != field}
+    return {"type": kind, "event": others, "data": event.get(field)}
+
+
 class _Events(Answer):
     def __init__(
         self, worker: Worker, controllers: list[str] | None, events: EventFilter, repeats: Repeats, messages: object
@@ -141,6 +151,9 @@ class _Events(Answer):
         self._budget = APPENDED_BUDGET
         self._snapshots: dict[str, str] = {}  # the part, by subject
         self._version = 0
+        self._log = TransientLog(worker)
+        self._patches = EditEncoder()
+        self._patch_budget = _PATCH_BUDGET
         self._interrupts: list[Approval] | None = None  # set by RUN_FINISHED
 
     def write(self, event: Object) -> None:
@@ -156,7 +169,7 @@ class _Events(Answer):
             case {"type": "RUN_FINISHED"}:
                 self._interrupts = []
         stored = self._tool_errors.hide(stored)
-        self.parts.append(self._reference(stored) or self._repeats.event(stored))
+        self._store(self._reference(stored) or self._repeats.event(stored))
         if self._interrupts is not None:
             self.let_stream_end()
         if stored["type"].startswith("TEXT_MESSAGE_"):
@@ -166,6 +179,28 @@ class _Events(Answer):
         if self._interrupts is None:
             raise AgentError("the agent's events ended without RUN_FINISHED")
         return self._interrupts
+
+    def finish(self) -> None:
+        self._log.seal()
+        super().finish()
+
+    def _store(self, event: Object) -> None:
+        if event["type"] == "CUSTOM" and "value" in event and self._log.is_needed_for(event):
+            self._log.write(_piece_of(f"custom {event.get('name')}", event, "value"), self.parts.length)
+        else:
+            self.parts.append(self._edit(event) or event)
+
+    def _edit(self, event: Object) -> Object | None:
+        """A patch may replace a whole draft after each token. Returns None if the event itself is to be appended."""
+        field = _PATCH_FIELDS.get(event["type"])
+        if not field or (length := len(record_of(event))) < _LONG_PATCH:
+            return None
+        self._patch_budget -= length
+        if self._patch_budget >= 0:
+            return None
+        paths = [str(operation.get("path")) for operation in objects_in(event.get(field))]
+        kind = " ".join([str(subject_of(event)), *paths])
+        return {"type": "edit", "field": field, "edit": self._patches.encode(_piece_of(kind, event, field))}
 
     def _reference(self, event: Object) -> Object | None:
         """Moves a snapshot to a part of its own. Returns None if the event itself is to be appended."""

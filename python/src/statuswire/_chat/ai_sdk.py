@@ -14,6 +14,7 @@ from .._worker import Worker
 from .admission import TurnRequest, start_turn
 from .approvals import Approval
 from .decisions import Decision
+from .metadata import merged_metadata
 from .records import APPENDED_BUDGET, MAX_SNAPSHOTS, json_form, line_of, record_of
 from .transient import TransientLog, is_transient
 from .turn import Answer
@@ -21,6 +22,7 @@ from .turn import Answer
 _DELTA_FIELDS = {"text-delta": "delta", "reasoning-delta": "delta", "tool-input-delta": "inputTextDelta"}
 _BOUNDARIES = ("finish", "abort", "error", "reset-step")  # after these, a snapshot would come too late
 _TOOL_ERRORS = ("tool-input-error", "tool-output-error")
+_METADATA = "message-metadata"  # the type of its chunks, and their subject
 _SHOWN = ("user", "assistant")
 _FAILURES = {"interrupted": "the model's stream was closed before its ending", "error": "the model's stream has failed"}
 _NULLABLE = ("data", "input", "output")
@@ -119,7 +121,9 @@ def _has_stray(step: list[Object], is_last: bool) -> bool:
 
 
 def _subject_of(chunk: Object) -> str | None:
-    """Names what a chunk is a version of: a tool's output, or a data part with an id."""
+    """Names what a chunk is a version of: a tool's output, a data part with an id, or the message's metadata."""
+    if chunk["type"] == _METADATA:
+        return _METADATA
     if chunk["type"].startswith("tool-output-"):
         return repr(chunk.get("toolCallId"))
     if chunk["type"].startswith("data-") and "id" in chunk:
@@ -136,7 +140,6 @@ class _Chunks(Answer):
         super().__init__(worker, controllers, _DELTA_FIELDS)
         self._hide_errors = hide_errors
         self._budget = APPENDED_BUDGET
-        self._transient_budget = APPENDED_BUDGET
         self._log = TransientLog(worker)
         self._seen: set[str] = set()
         self._snapshots: dict[str, tuple[str, Object]] = {}  # the part and the last version, by subject
@@ -229,6 +232,8 @@ class _Chunks(Answer):
         if is_transient(chunk):
             self._store_transient(chunk)
             return
+        if chunk["type"] == "start":  # it may have newer metadata
+            self._settle(_METADATA)
         if chunk["type"] in _BOUNDARIES:
             self._log.seal()
             self._append_last_versions()
@@ -245,12 +250,10 @@ class _Chunks(Answer):
         self.parts.append(chunk)
 
     def _store_transient(self, chunk: Object) -> None:
-        if self._transient_budget >= 0:
-            self._transient_budget -= len(record_of(chunk))
-        if self._transient_budget >= 0:
-            self.parts.append(chunk)
-        else:
+        if self._log.is_needed_for(chunk):
             self._log.write(chunk, self.parts.length)
+        else:
+            self.parts.append(chunk)
 
     def _replace(self, subject: str, chunk: Object) -> bool:
         """Returns False if the version is to be appended."""
@@ -258,6 +261,11 @@ class _Chunks(Answer):
         self._budget -= len(record)
         if self._budget >= 0 or (not known and len(self._snapshots) >= MAX_SNAPSHOTS):
             return False
+        if known and subject == _METADATA:
+            if (whole := merged_metadata(known[1], chunk)) is None:
+                self._settle(subject)
+                return False
+            chunk, record = whole, record_of(whole)
         if known:
             part = known[0]
         elif self._free_parts:
@@ -274,6 +282,10 @@ class _Chunks(Answer):
             self.parts.clear(known[0])
 
     def _append_last_versions(self) -> None:
-        for subject, (_, chunk) in list(self._snapshots.items()):
+        for subject in list(self._snapshots):
+            self._settle(subject)
+
+    def _settle(self, subject: str) -> None:
+        if known := self._snapshots.get(subject):
             self._release(subject)
-            self.parts.append(chunk)
+            self.parts.append(known[1])

@@ -1,15 +1,15 @@
-"""The log of a turn's transient data chunks, which no message keeps: docs/reference/chat-format.md.
+"""The log of a turn's transient data and custom events, which no message keeps: docs/reference/chat-format.md.
 
 Nobody can tell whether such a chunk replaces the one before it or adds to it, so the log has every one. A record
 holds only what differs from the previous chunk of its type, and new segments replace the oldest.
 """
 
-from bisect import bisect_left
 from dataclasses import dataclass, field
 
-from .._json import Object, encode_exactly, given
+from .._json import Object
 from .._worker import Worker
-from .records import record_of, utf16_of
+from .edits import EditEncoder
+from .records import APPENDED_BUDGET, record_of
 
 _PARTS = ("transient-0", "transient-1", "transient-2")
 _SEGMENT_BYTES = 512 << 10  # apart from the segment's largest record
@@ -25,17 +25,10 @@ class _Segment:
     part: str
     size: int = 0
     largest: int = 0
-    previous: dict[str, bytes] = field(default_factory=dict)  # the data in UTF-16, by type
+    edits: EditEncoder = field(default_factory=EditEncoder)
 
     def record_for(self, chunk: Object, at: int) -> str:
-        data = chunk.get("data")
-        name, text = ("text", data) if isinstance(data, str) else ("json", encode_exactly(data).decode())
-        before, now = self.previous.get(chunk["type"], b""), utf16_of(text)
-        self.previous[chunk["type"]] = now
-        head = _common_units(before, now)
-        tail = _common_units(before[2 * head :][::-1], now[2 * head :][::-1])
-        middle = now[2 * head : len(now) - 2 * tail].decode("utf-16-le", "surrogatepass")
-        return record_of(given(type=chunk["type"], id=chunk.get("id"), at=at, keep=[head, tail]) | {name: middle})
+        return record_of(self.edits.encode(chunk) | {"at": at})
 
     def has_room_for(self, size: int) -> bool:
         return self.size + size <= _SEGMENT_BYTES + max(self.largest, size)
@@ -45,17 +38,18 @@ class _Segment:
         self.largest = max(self.largest, size)
 
 
-def _common_units(a: bytes, b: bytes) -> int:
-    """Counts the UTF-16 code units with which both begin."""
-    lengths = range(2, min(len(a), len(b)) + 1, 2)
-    return bisect_left(lengths, True, key=lambda length: a[:length] != b[:length])
-
-
 class TransientLog:
     def __init__(self, worker: Worker) -> None:
         self._worker = worker
         self._segments: list[_Segment] = []  # oldest first
+        self._budget = APPENDED_BUDGET
         self._chunks = 0
+
+    def is_needed_for(self, chunk: Object) -> bool:
+        """Counts a chunk towards the budget. Returns False if it is to be appended to the part `chat`."""
+        if self._budget >= 0:
+            self._budget -= len(record_of(chunk))
+        return self._budget < 0
 
     def write(self, chunk: Object, at: int) -> None:
         """`at` is the length of the part `chat` in UTF-16 code units."""
