@@ -3,6 +3,7 @@
 // another tab and on another device. Back ends that publish each chunk as a status work too.
 
 import type { ChatTransport, UIMessage } from "ai";
+import { findPending } from "./ai/decide.ts";
 import { Ending } from "./ai/ending.ts";
 import { withDecisions } from "./ai/parts.ts";
 import { RejectedDecisions } from "./ai/previous.ts";
@@ -14,6 +15,7 @@ import type { Client } from "./client.ts";
 import { runsOf } from "./runs.ts";
 import { fieldsOf } from "./status.ts";
 import { cancelRun } from "./turns/cancel.ts";
+import { approvalLabel } from "./turns/turn.ts";
 
 /** What the SDK hands to a transport to send. */
 export type ChatRequest<M extends UIMessage = UIMessage> = Parameters<ChatTransport<M>["sendMessages"]>[0] & {
@@ -35,8 +37,8 @@ export interface ChatTransportOptions<M extends UIMessage = UIMessage> {
 
 export interface StatuswireChatTransport<M extends UIMessage = UIMessage> extends ChatTransport<M> {
   /**
-   * Cancels the chat's answer, whoever asked for it, and also one that has not started yet. A Stop button
-   * must call it: the SDK's `stop()` only ends the reading. Rejects if this user may not cancel it.
+   * Cancels the chat's answer, whoever asked for it, also one that has not started yet, and a pending decision.
+   * A Stop button must call it: the SDK's `stop()` only ends the reading. Rejects if this user may not cancel it.
    */
   cancel(chatId: string): Promise<void>;
 }
@@ -76,6 +78,11 @@ export function chatTransport<M extends UIMessage = UIMessage>(options: ChatTran
       const { runs } = await runsOf(client, chatId).list({ states: ["running", "waiting"], limit: 100 });
       // What this page sends after the Stop may have started by now.
       const open = runs.filter((run) => isChatRun(run) && run.id !== sends.get(chatId)?.runId);
+      const pending = runs.some(({ exclusive }) => exclusive === approvalLabel) ? await findPending(runsOf(client, chatId)) : undefined;
+      if (pending?.canControl) {
+        open.push(pending);
+        rejected.addIds(Object.keys(pending.questions));
+      }
       const refusal = (await Promise.all([own, ...open.map(({ id }) => cancelRun(client, chatId, id))])).flat().find(Boolean);
       if (refusal !== undefined) throw refusal;
     },

@@ -14,7 +14,7 @@ export type { RunErrorCode } from "./runs/codes.ts";
 export type { ListOptions } from "./runs/requests.ts";
 export type { FailedAttempt, Question, RunState, StepCounts } from "./runs/run.ts";
 export type { Acknowledgement, OutgoingStatus, PublisherOptions } from "./server/api.ts";
-export { type ChatMessage, type SavedRequest, withAnswer, withRequest } from "./server/history.ts";
+export { type ChatMessage, type FinishedAnswer, type SavedRequest, withAnswer, withRequest } from "./server/history.ts";
 export { type ChatChunks, type ChatRun, streamChat, type StreamChatOptions } from "./server/chat.ts";
 export type { ConversationSettings, StoredConversation } from "./server/conversations.ts";
 export type {

@@ -320,3 +320,36 @@ def test_an_approval_counts_only_for_the_same_digits(sw, c, asked, sent, expecte
     request = decision("2", "1", True)
     request["messages"][0]["parts"][0]["input"] = {"order": sent}
     assert outcome(sw.chat, c, request, controllers=["alice"]) == expected
+
+
+def approve(sw, c):
+    with sw.chat(c, message("1", None)) as turn:
+        turn.write({"type": "tool-approval-request", "toolCallId": "t", "approvalId": "q"})
+    asked = sw.get_run(c, "1").result["approval_run"]
+    sw.answer_run(c, asked, question="q", value="yes", user="alice")
+    return asked
+
+
+def test_a_message_without_after_does_not_drop_a_decision(sw, c):
+    approve(sw, c)
+    assert outcome(sw.chat, c, {"messages": message("2", None)["messages"]}) == "turn_in_progress"
+
+
+def test_a_decision_is_pending_until_the_first_chunk(sw, c):
+    asked = approve(sw, c)
+    with pytest.raises(OSError, match="no database"), sw.chat(c, decision("2", "1", True)):
+        raise OSError("no database")
+    assert outcome(sw.chat, c, message("3", "2")) == "turn_in_progress"
+    turn = sw.chat(c, decision("4", "2", True))
+    turn.write({"type": "start"})
+    turn.end(error="The tool may have run.")
+    assert sw.get_run(c, asked).ended
+    assert outcome(sw.chat, c, decision("5", "4", True)) == "turn_outdated"
+
+
+@pytest.mark.parametrize(("reason", "cause"), [("stop", None), ("length", "length"), ("interrupted", "error")])
+def test_a_turn_says_why_its_answer_is_incomplete(sw, c, reason, cause):
+    with sw.chat(c, message("1", None)) as turn:
+        assert turn.incomplete == "error"
+        turn.write({"type": "finish", "finishReason": reason})
+        assert turn.incomplete == cause

@@ -2,10 +2,11 @@
 
 import type { Client } from "../client.ts";
 import { StatuswireError } from "../errors.ts";
-import { type Run, type Runs, runsOf } from "../runs.ts";
+import { type Run, type Runs, runsOf, type RunSummary } from "../runs.ts";
 import { hasCode } from "../runs/codes.ts";
 import { isNotFound } from "../runs/requests.ts";
-import { entryOf } from "../runs/run.ts";
+import { entryOf, hasEnded } from "../runs/run.ts";
+import { hasPendingAnswer } from "../turns/decision.ts";
 import {
   approvalIdsOf,
   isCurrent,
@@ -14,9 +15,11 @@ import {
   chatPart,
   continuationIdOf,
   newUnansweredId,
+  pendingRunOf,
   refusalOf,
 } from "../turns/turn.ts";
-import { decisionsOf } from "./approvals.ts";
+import { decisionsOf, toolPartsOf } from "./approvals.ts";
+import { approvalIdOf } from "./parts.ts";
 
 export interface Continuation {
   /** The same in every page if there are questions. */
@@ -59,7 +62,7 @@ export async function answerApprovals(
       }
     }
   }
-  const runId = isAdvisory ? await afterFailures(runs, continuationIdOf(asked.id)) : continuationIdOf(asked.id);
+  const runId = await afterFailures(runs, continuationIdOf(asked.id), isAdvisory);
   return { runId, approvals: asked.id };
 }
 
@@ -68,18 +71,40 @@ export async function arePending(client: Client, chatId: string, approvals: stri
   const runs = runsOf(client, chatId);
   try {
     const asked = await runs.get(approvals, { parts: false });
-    const [newest] = (await runs.list({ exclusive: turnLabel, limit: 1 })).runs;
-    return !asked.cancelRequested && asked.state !== "failed" && isCurrent(asked, newest);
+    return !asked.cancelRequested && asked.state !== "failed" && (await stillCounts(runs, asked));
   } catch (error) {
     return error instanceof StatuswireError && error.retryable && client.state !== "closed";
   }
 }
 
+/** No other turn supersedes an advisory approval. */
+async function stillCounts(runs: Runs, asked: Run): Promise<boolean> {
+  if (asked.metadata.advisory === true) return true;
+  const [newest] = (await runs.list({ exclusive: turnLabel, limit: 1 })).runs;
+  return isCurrent(asked, newest && ((await find(runs, newest.id, false)) ?? newest));
+}
+
+/** The open approval run, if it has answers that wait for their turn. */
+export async function findPending(runs: Runs): Promise<Run | undefined> {
+  const [newest] = await listApprovals(runs, 1);
+  const approvals = newest && !hasEnded(newest.state) ? await find(runs, newest.id, false) : undefined;
+  return approvals && hasPendingAnswer({ approvals }) && (await stillCounts(runs, approvals)) ? approvals : undefined;
+}
+
+/** Whether a request without decisions would leave behind a stored one that belongs to its messages. */
+export async function skipsDecision(runs: Runs, messages: readonly unknown[]): Promise<boolean> {
+  const open = messages.flatMap(toolPartsOf).filter(({ state }) => String(state).startsWith("approval-"));
+  const pending = open.length > 0 ? await findPending(runs) : undefined;
+  return pending !== undefined && open.some((part) => hasApproval(pending, approvalIdOf(part)));
+}
+
 /** A continuation that failed before its first chunk may be requested again. All pages count on to the same id. */
-async function afterFailures(runs: Runs, id: string): Promise<string> {
+async function afterFailures(runs: Runs, id: string, isAdvisory: boolean): Promise<string> {
   const run = await find(runs, id, true);
-  if (run?.state !== "failed" || entryOf(run.parts, chatPart)) return id;
-  return afterFailures(runs, id.slice(0, -4) + (Number.parseInt(id.slice(-4), 16) + 0x10001).toString(16).slice(-4));
+  if (run?.state !== "failed") return id;
+  const mayRepeat = pendingRunOf(run) !== undefined || (isAdvisory && !entryOf(run.parts, chatPart));
+  const next = id.slice(0, -4) + (Number.parseInt(id.slice(-4), 16) + 0x10001).toString(16).slice(-4);
+  return mayRepeat ? afterFailures(runs, next, isAdvisory) : id;
 }
 
 const hasApproval = ({ metadata, questions }: Run, id: string): boolean =>
@@ -88,15 +113,19 @@ const hasApproval = ({ metadata, questions }: Run, id: string): boolean =>
 const find = (runs: Runs, id: string, parts: boolean): Promise<Run | undefined> =>
   runs.get(id, { parts }).catch((error: unknown) => (isNotFound(error) ? undefined : Promise.reject(error)));
 
-/** The newest approval run with one of these ids. Its metadata lists them only if they fit. */
-async function findApprovals(runs: Runs, ids: readonly string[]): Promise<Run | undefined> {
-  // A narrow grant does not cover runs.
+/** Newest first. A narrow grant does not cover runs, and then there are none. */
+async function listApprovals(runs: Runs, limit?: number): Promise<readonly RunSummary[]> {
   const page = await runs
-    .list({ exclusive: approvalLabel })
+    .list({ exclusive: approvalLabel, limit })
     .catch((error: unknown) =>
       error instanceof StatuswireError && !error.retryable ? undefined : Promise.reject(error),
     );
-  for (const { id: candidate, metadata } of page?.runs ?? []) {
+  return page?.runs ?? [];
+}
+
+/** The newest approval run with one of these ids. Its metadata lists them only if they fit. */
+async function findApprovals(runs: Runs, ids: readonly string[]): Promise<Run | undefined> {
+  for (const { id: candidate, metadata } of await listApprovals(runs)) {
     if (metadata.approvals !== undefined && !ids.some((id) => approvalIdsOf(metadata).includes(id))) continue;
     const run = await find(runs, candidate, false);
     if (run !== undefined && ids.some((id) => hasApproval(run, id))) return run;

@@ -35,6 +35,11 @@ export class History<M extends UIMessage> {
     this.#transcript = new Transcript(options.saved);
   }
 
+  /** Grows whenever turns are dropped because of a deletion or the end of access. */
+  get deletions(): number {
+    return this.#turns.losses + this.#turns.deletedTurns;
+  }
+
   /** Whether the messages are about to be replaced. A loss does not wait for that. */
   get isLoading(): boolean {
     return this.#loading !== undefined && this.#losses === this.#turns.losses;

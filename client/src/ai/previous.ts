@@ -15,6 +15,11 @@ export class RejectedDecisions {
     for (const { id } of decisionsOf(message)) this.#ids.add(id);
   }
 
+  /** A Stop has withdrawn the answers to these questions. */
+  addIds(ids: readonly string[]): void {
+    for (const id of ids) this.#ids.add(id);
+  }
+
   withdraw<M extends UIMessage>(messages: readonly M[]): M[] {
     return messages.map((message) =>
       message !== messages.at(-1) && decisionsOf(message).some(({ id }) => this.#ids.has(id))

@@ -7,6 +7,8 @@ import { StatuswireError } from "../errors.ts";
 import type { Welcome } from "../join.ts";
 import { runsOf } from "../runs.ts";
 import type { Status } from "../status.ts";
+import { approvalLabel, decisionIsPending } from "../turns/turn.ts";
+import { findPending } from "./decide.ts";
 import { isData, isLast, replayStart, withoutId } from "./message.ts";
 import { Output, type Settings, signalOf } from "./output.ts";
 import { followRun, isChatRun } from "./run.ts";
@@ -17,7 +19,10 @@ const maxLast = 10_000;
 
 const isNotTheirs = (error: unknown): boolean => error instanceof StatuswireError && error.kind === "not_theirs";
 
-/** Null if there is none, which includes a chat whose conversation does not exist yet. */
+/**
+ * Null if there is none, which includes a chat whose conversation does not exist yet.
+ * Rejects if a decision waits for its turn: the SDK does not pass the messages that a request would need.
+ */
 export async function resume(
   settings: Settings,
   chatId: string,
@@ -25,6 +30,7 @@ export async function resume(
 ): Promise<ReadableStream<UIMessageChunk> | null> {
   const { client } = settings;
   let failure: unknown;
+  let mustRetry = false;
   try {
     const { runs } = await runsOf(client, chatId).list({ states: ["running", "waiting"], limit: 100 });
     const run = runs.find((one) => isChatRun(one) && !one.cancelRequested);
@@ -34,10 +40,13 @@ export async function resume(
       followRun(client, chatId, run.id, output, "replay");
       return output.stream;
     }
+    const isAsked = runs.some(({ exclusive }) => exclusive === approvalLabel);
+    mustRetry = isAsked && (await findPending(runsOf(client, chatId)))?.canControl === true;
   } catch (error) {
     throwIfAborted(stop);
     failure = error; // a narrow grant does not cover runs
   }
+  if (mustRetry) throw decisionIsPending();
   const conversation = client.conversation(chatId);
   const welcome = await conversation
     .join()

@@ -7,6 +7,7 @@ import { hasEnded, type Run, type RunSummary, type Runs, runsOf, type RunView } 
 import { isNotFound } from "../runs/requests.ts";
 import { errorOf, inputOf, isRequested } from "../turns/turn.ts";
 import { chatFormat } from "./format.ts";
+import { earlyCauseOf } from "./incomplete.ts";
 import { Parts, withoutId } from "./message.ts";
 import type { Output } from "./output.ts";
 import { ChunkReader } from "./reader.ts";
@@ -34,6 +35,8 @@ export function followRun(client: Client, chatId: string, id: string, output: Ou
     }
     if (run) await write(reader.read(run), run);
     if (state !== "ended") return;
+    const incomplete = run && earlyCauseOf(run);
+    if (incomplete) output.push({ type: "message-metadata", messageMetadata: { incomplete } });
     if (run?.state === "cancelled") output.push({ type: "abort" });
     output.end(reason ?? (run && errorOf(run)));
   };

@@ -11,8 +11,8 @@ import { isNotFound } from "../runs/requests.ts";
 import type { Status } from "../status.ts";
 import type { Subscription } from "../subscription.ts";
 import { cancelRun, lateStartMillis } from "../turns/cancel.ts";
-import { isRequested, isTurnRefusal, newRunId } from "../turns/turn.ts";
-import { answerApprovals, arePending } from "./decide.ts";
+import { decisionIsPending, isRequested, isTurnRefusal, newRunId } from "../turns/turn.ts";
+import { answerApprovals, arePending, skipsDecision } from "./decide.ts";
 import { isData, isLast, Parts } from "./message.ts";
 import { onAbort, Output, type Settings } from "./output.ts";
 import { keepResults } from "./results.ts";
@@ -151,7 +151,10 @@ class Exchange {
     const { client } = this.#settings;
     const { chatId } = this.#request;
     const continuation = await answerApprovals(client, chatId, this.#continued);
-    if (continuation === undefined) return false;
+    if (continuation === undefined) {
+      if (await skipsDecision(runsOf(client, chatId), this.#request.messages)) throw decisionIsPending();
+      return false;
+    }
     this.#runId = continuation.runId;
     this.#approvals = continuation.approvals;
     const run = await runsOf(client, chatId)

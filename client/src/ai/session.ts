@@ -30,6 +30,7 @@ import {
   isTurnRefusal,
   mustReload,
   newRunId,
+  pendingRunOf,
   refusalOf,
 } from "../turns/turn.ts";
 import { answerOf, decisionsOf, type ToolPart, toolPartsOf } from "./approvals.ts";
@@ -88,8 +89,8 @@ export class Session<M extends UIMessage> {
   readonly #turns: TurnFollower;
   readonly #closed = new AbortController();
   readonly #history: History<M>;
-  /** Of the last transcript: its messages' ids, and how often the saved messages had been loaded. */
-  #shown = { ids: new Set<string>(), loads: 0 };
+  /** Of the last transcript: its messages' ids, and the history's counts at that time. */
+  #shown = { ids: new Set<string>(), loads: 0, deletions: 0 };
   #unfinished: string | undefined; // the turn that was open when the chat's messages were last written
   #deciding: Promise<unknown> = Promise.resolve();
   #view: SharedChatView<M> = { isLoading: true, unsent: undefined };
@@ -112,6 +113,8 @@ export class Session<M extends UIMessage> {
     continuations: 0,
     options: undefined as ChatRequestOptions | undefined,
   };
+  /** The decisions that this tab has sent. They are its own again if their turn leaves them pending. */
+  #decided: { readonly approvals: string; readonly options: ChatRequestOptions | undefined } | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #continuing: ReturnType<typeof setTimeout> | undefined;
 
@@ -221,6 +224,7 @@ export class Session<M extends UIMessage> {
       });
       if (hasDecisions) this.#error = undefined;
       if (own.message) this.#sent.add(own.message.id);
+      if (this.#local.hasDecided && asked) this.#decided = { approvals: asked, options: this.#local.options };
       this.#moveTo(runId);
       this.#unfinished = undefined;
       this.#attempt = attemptKeyOf(this.#turns.view);
@@ -384,24 +388,27 @@ export class Session<M extends UIMessage> {
 
   /** Rejects if the user has not seen the chat as it is. The back end notices that only while the turns are stored. */
   async #confirm(signal: AbortSignal): Promise<void> {
-    const { ids, loads } = this.#shown;
+    const { ids, loads, deletions } = this.#shown;
     await this.#turns.confirm(signal);
     const { view } = this.#turns;
     const turn = view.turns.at(-1);
     const hasGrown = this.#unfinished !== undefined && !this.#stopped.has(this.#unfinished);
     const wasRetried = turn?.id === this.#after && this.#attempt !== undefined && this.#attempt !== attemptKeyOf(view);
     if (hasGrown || wasRetried) throw refusalOf(turn && !hasEnded(turn.state) ? "turn_in_progress" : "turn_outdated");
-    if (!this.#turns.mayHaveMissed && !this.#history.isLoading && loads === this.#history.loads) return;
+    const isSame = loads === this.#history.loads && deletions === this.#history.deletions;
+    if (isSame && !this.#turns.mayHaveMissed && !this.#history.isLoading) return;
     const stored = await this.#history.settled(signal);
     if (this.#turns.mayHaveMissed) throw mustReload();
     const written = new Set([...ids, ...this.#written.map(({ id }) => id)]);
-    if (stored.some(({ id }) => !written.has(id))) throw refusalOf("turn_outdated");
+    const kept = new Set(stored.map(({ id }) => id));
+    const hasDeleted = this.#written.some(({ id }) => ids.has(id) && !kept.has(id));
+    if (hasDeleted || stored.some(({ id }) => !written.has(id))) throw refusalOf("turn_outdated");
     this.#noteShown(stored);
     this.#moveTo(this.#turns.view.newest?.id ?? null);
   }
 
-  #noteShown(messages: readonly M[]): void {
-    this.#shown = { ids: new Set(messages.map(({ id }) => id)), loads: this.#history.loads };
+  #noteShown(messages: readonly M[], deletions = this.#history.deletions): void {
+    this.#shown = { ids: new Set(messages.map(({ id }) => id)), loads: this.#history.loads, deletions };
   }
 
   #moveTo(after: string | null): void {
@@ -438,10 +445,11 @@ export class Session<M extends UIMessage> {
     if (this.#requests > 0 || view.isLoading) return;
     if (this.#turns.mayHaveMissed) this.#history.load();
     if (this.#history.isLoading) return;
+    const { deletions } = this.#history;
     const { messages, error: turnError, needsEarlier } = await this.#history.of(view);
     if (this.#requests > 0 || own !== this.#own || this.#closed.signal.aborted) return;
     if (needsEarlier && this.#turns.loadEarlier()) return;
-    this.#noteShown(messages);
+    this.#noteShown(messages, deletions);
     const turn = view.turns.at(-1);
     // A request whose reply was lost has arrived after all, or its job was retried.
     if (own !== undefined && turn?.id === own.runId && this.#attempt !== attemptKeyOf(view)) this.#forgetError();
@@ -456,6 +464,10 @@ export class Session<M extends UIMessage> {
     }
     this.#attempt = attemptKeyOf(view);
     this.#moveTo(view.newest?.id ?? null);
+    if (this.#decided && this.#decided.approvals === view.approvals?.id) {
+      this.#local.hasDecided = true;
+      this.#local.options = this.#decided.options;
+    }
     const isOpen = turn !== undefined && !hasEnded(turn.state) && !turn.cancelRequested && !this.#stopped.has(turn.id);
     this.#unfinished = isOpen ? turn.id : undefined;
     const last = messages.at(-1);
@@ -524,11 +536,13 @@ export class Session<M extends UIMessage> {
    * An answer may come from a tab that has closed since, or from outside any page.
    * So every tab that may decide asks, until the turn has begun.
    */
-  #planContinuation({ approvals }: TurnsView): boolean {
+  #planContinuation({ approvals, turns }: TurnsView): boolean {
     const local = this.#local;
     if (!(local.hasDecided || approvals?.canControl)) return false;
     const firstMillis = local.hasDecided ? 0 : patienceMillis;
-    const millis = local.continuations > 0 ? retryMillis(local.continuations, undefined) : firstMillis;
+    const failedTurns = turns.filter((turn) => approvals && pendingRunOf(turn) === approvals.id);
+    const failures = local.continuations + failedTurns.length;
+    const millis = failures > 0 ? retryMillis(failures, undefined) : firstMillis;
     this.#continuing ??= setTimeout(() => {
       this.#continuing = undefined;
       if (this.#requests > 0 || !this.#isDecided(this.#chat.lastMessage)) return;

@@ -7,6 +7,7 @@ import type { TurnsView } from "../turns/follower.ts";
 import { approvalRunOf, errorOf, inputPart } from "../turns/turn.ts";
 import { Answer } from "./answer.ts";
 import { toolPartsOf } from "./approvals.ts";
+import { incompleteCauseOf, withIncomplete } from "./incomplete.ts";
 import { concluded, withDecisions } from "./parts.ts";
 import { requestOf, type StoredRequest } from "./replay.ts";
 
@@ -22,6 +23,18 @@ interface Entry {
   answer: Answer;
   input?: string | undefined;
   request?: StoredRequest;
+  /** The answer's message as it is shown, and what it was made from. */
+  shown?: { readonly from: UIMessage; readonly cause: string | undefined; readonly message: UIMessage };
+}
+
+function shownOf(entry: Entry, run: Run): UIMessage | undefined {
+  const from = entry.answer.message;
+  if (from === undefined) return undefined;
+  const cause = incompleteCauseOf(run);
+  if (entry.shown?.from !== from || entry.shown.cause !== cause) {
+    entry.shown = { from, cause, message: withIncomplete(withDecisions(from), cause) };
+  }
+  return entry.shown.message;
 }
 
 export class Transcript<M extends UIMessage> {
@@ -55,10 +68,9 @@ export class Transcript<M extends UIMessage> {
       messages.findLastIndex((message) => message.id === id && message.role === role);
     let needsEarlier = false;
     for (const run of turns) {
-      const {
-        request,
-        answer: { message },
-      } = await this.#update(run);
+      const entry = await this.#update(run);
+      const { request } = entry;
+      const message = shownOf(entry, run);
       const sent = request?.sent;
       if (request && sent && indexOf(sent) < 0 && !messages.some(({ id }) => namesMessage(run.id, id))) {
         const isEdit = isEditId(run.id) && sent.role === "user" && !isChanges(request.changes);
@@ -80,8 +92,8 @@ export class Transcript<M extends UIMessage> {
         this.#history.length === 0 ||
         (run === last && (!hasEnded(run.state) || messages.at(-1)?.role === "user"));
       const index = indexOf(message);
-      if (index >= 0 && (sent === undefined || index === messages.length - 1)) messages[index] = withDecisions(message);
-      else if (isMissing) messages.push(withDecisions(message));
+      if (index >= 0 && (sent === undefined || index === messages.length - 1)) messages[index] = message;
+      else if (isMissing) messages.push(message);
       if (approvalRunOf(run) !== undefined) messages = this.#withSequel(messages);
     }
     const mayContinue =

@@ -4,7 +4,7 @@
 import { hasCode } from "../runs/codes.ts";
 import { hasEnded } from "../runs/run.ts";
 import type { Metadata } from "../status.ts";
-import { approvalLabel, newApprovalRunId } from "../turns/turn.ts";
+import { approvalLabel, isContinuationOf, isRequested, newApprovalRunId } from "../turns/turn.ts";
 import { digestOf } from "./digest.ts";
 import { utf8 } from "./hmac.ts";
 import type { Publisher } from "./publisher.ts";
@@ -143,6 +143,34 @@ export async function closeApprovals(publisher: Publisher, run: StoredRun | unde
   if (run !== undefined && !hasEnded(run.state)) {
     await (await publisher.startRun(run.conversation, { id: run.id, timeoutMillis })).end();
   }
+}
+
+/** What a turn that starts knows about its request. */
+export interface Arrival {
+  readonly id: string;
+  readonly hasDecisions: boolean;
+  /** Whether its worker calls `closeApprovals` at the first chunk. */
+  readonly closesLater: boolean;
+}
+
+/**
+ * Ends the open approval run for a turn that has started, unless its answers must outlast that moment.
+ * Returns the run if this turn carries them out, and leaves it to the worker to end it.
+ */
+export async function supersedeApprovals(
+  publisher: Publisher,
+  conversation: string,
+  { id, hasDecisions, closesLater }: Arrival,
+): Promise<StoredRun | undefined> {
+  const asked = await newestApprovals(publisher, conversation);
+  if (asked !== undefined && !hasEnded(asked.state) && hasAnswer(asked)) {
+    const carriesOut = hasDecisions || isContinuationOf(id, asked.id);
+    const isDecided = Object.values(asked.questions).every(({ state }) => state !== "open");
+    if (carriesOut && isDecided && closesLater) return asked;
+    if (!carriesOut && isRequested(id) && asked.metadata.advisory === true) return undefined;
+  }
+  await closeApprovals(publisher, asked);
+  return undefined;
 }
 
 export const hasAnswer = ({ questions, cancelRequested }: StoredRun): boolean =>

@@ -9,7 +9,7 @@ import { randomId } from "../id.ts";
 import { stopSuffix } from "../runs/early-stop.ts";
 import { fieldsOf } from "../status.ts";
 import { chatPart, isRequested, isTurnRefusal } from "../turns/turn.ts";
-import { closeApprovals, newestApprovals } from "./approvals.ts";
+import { closeApprovals, supersedeApprovals } from "./approvals.ts";
 import { earlyStopIn, failureIn } from "./chat-ending.ts";
 import { ChatErrors } from "./chat-errors.ts";
 import { ChunkWriter } from "./chunks.ts";
@@ -112,7 +112,7 @@ export async function streamChat(publisher: Publisher, options: StreamChatOption
   const started = await start(forTurn, titled);
   return {
     id: started.run.id,
-    finished: started.isNew ? answer(forTurn, started.run, titled, produce) : Promise.resolve(),
+    finished: started.isNew ? answer(forTurn, started, titled, produce) : Promise.resolve(),
   };
 }
 
@@ -174,6 +174,7 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
       input,
       ...claims,
       awaitsStop: takesTurns(options),
+      closesLater: true,
       category,
     });
   if (messages !== undefined || after !== undefined) return asTurn();
@@ -187,9 +188,8 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
     }
     const started = await startUnlabelled(publisher, chatId, { ...run, replace: true });
     if (started.isNew && !parallel) {
-      await newestApprovals(publisher, chatId)
-        .then((asked) => closeApprovals(publisher, asked))
-        .catch((error: unknown) => report(onError, error));
+      const arrival = { id: started.run.id, hasDecisions: false, closesLater: false };
+      await supersedeApprovals(publisher, chatId, arrival).catch((error: unknown) => report(onError, error));
     }
     return started;
   } catch (error) {
@@ -221,7 +221,7 @@ const isLast = (chunk: unknown): boolean => ["finish", "abort"].includes(String(
 
 async function answer(
   publisher: Publisher,
-  run: WorkerRun,
+  { run, decided }: Turn,
   options: StreamChatOptions,
   produce: Produce,
 ): Promise<void> {
@@ -231,6 +231,9 @@ async function answer(
   const toolCalls = new ToolCalls();
   const errors = new ChatErrors(onError, hideErrors);
   const chunks = new Reading(async () => produce(run, { onError: errors.explain }), run.signal, isLast);
+  const onFailure = (failure: unknown): void => void report(onError, failure);
+  let closing: Promise<void> | undefined; // of the approval run, once the agent has begun
+  const closeDecided = (): Promise<void> => (closing ??= closeApprovals(publisher, decided).catch(onFailure));
   let error: string | undefined;
   let internalError: string | undefined;
   let messageId: unknown;
@@ -238,6 +241,7 @@ async function answer(
   try {
     try {
       for await (const given of chunks) {
+        if (given.type !== "error") void closeDecided();
         const failure = error === undefined ? failureIn(given) : undefined;
         if (failure) {
           error = report(onError, failure);
@@ -268,9 +272,14 @@ async function answer(
       internalError = textOf(thrown);
     }
   }
-  const result = typeof messageId === "string" && messageId.length <= 256 ? { message: messageId } : {};
+  // An earlier attempt may have run the tool.
+  const leavesPending = closing === undefined && error !== undefined && run.attempt === 1 && !run.signal.aborted;
+  if (!leavesPending) await closeDecided();
+  const result = {
+    ...(typeof messageId === "string" && messageId.length <= 256 && { message: messageId }),
+    ...(leavesPending && decided && { pending_run: decided.id }),
+  };
   const outcome = { error, internalError, result, text, approvals: parallel ? [] : approvals.all };
-  const onFailure = (failure: unknown): void => void report(onError, failure);
   await chunks.close(
     () => endTurn(publisher, run, outcome, { ...options, isAdvisory: !takesTurns(options) }, onFailure),
     onFailure,

@@ -11,6 +11,7 @@ import { recordOf } from "../turns/records.ts";
 import {
   approvalLabel,
   inputPart,
+  isContinuationOf,
   isTurnRefusal,
   neverBegan,
   newRunId,
@@ -27,6 +28,7 @@ import {
   hasAnswer,
   newestApprovals,
   notStored,
+  supersedeApprovals,
 } from "./approvals.ts";
 import { areValid, type Claims, currentApprovals, hasClaims, hasUnusableAnswer, isControlled } from "./decisions.ts";
 import { textOf } from "./failure.ts";
@@ -43,8 +45,13 @@ export interface TurnOptions extends Omit<RunOptions, "exclusive" | "ifNewest" |
   readonly after?: string | null | undefined;
   /** The fields of the record in the part `input`. Every member of the conversation can read them. */
   readonly input?: object | undefined;
-  /** Whether an open turn gets a moment for a Stop to arrive before this one is refused. Default true. */
+  /**
+   * Whether an open turn gets a moment for a Stop to arrive before this one is refused, and whether a pending
+   * decision refuses it. Default true.
+   */
   readonly awaitsStop?: boolean;
+  /** Whether the caller ends `Turn.decided` itself. */
+  readonly closesLater?: boolean;
   /** Of the deltas. Default `engine`. */
   readonly category?: string | undefined;
 }
@@ -53,6 +60,8 @@ export interface Turn {
   readonly run: WorkerRun;
   /** False if the id had been started before. Then do nothing: the run is already released. */
   readonly isNew: boolean;
+  /** The approval run whose answers this turn carries out, if it is still open. End it at the first chunk. */
+  readonly decided?: StoredRun | undefined;
 }
 
 export interface TurnOutcome {
@@ -90,7 +99,8 @@ export async function startTurn(publisher: Publisher, conversation: string, opti
     format,
     after,
     input,
-    decisions: _decisions,
+    decisions = [],
+    closesLater = false,
     hasStrayApproval: _stray,
     awaitsStop: _awaitsStop,
     category,
@@ -138,15 +148,15 @@ export async function startTurn(publisher: Publisher, conversation: string, opti
   }
   try {
     if (record) run.part(inputPart, { category }).write(record);
-    await Promise.all([
+    const [decided] = await Promise.all([
+      supersedeApprovals(publisher, conversation, { id, hasDecisions: decisions.length > 0, closesLater }),
       run.part(inputPart, { category }).flush(),
-      newestApprovals(publisher, conversation).then((asked) => closeApprovals(publisher, asked)),
     ]);
+    return { run, isNew: true, decided };
   } catch (error) {
     await run.end({ error: "The message could not be stored." }).catch(() => {});
     throw error;
   }
-  return { run, isNew: true };
 }
 
 /**
@@ -213,7 +223,7 @@ async function admit(publisher: Publisher, conversation: string, options: TurnOp
   }
   if (listed !== undefined && !awaitsStop && !hasEnded(listed.state)) throw refusalOf("turn_in_progress");
   const newest = listed && (await ended(publisher, conversation, listed.id));
-  if (!hasClaims(options) && after === undefined) return newest?.id ?? null;
+  if (!hasClaims(options) && !awaitsStop) return newest?.id ?? null;
   const records = { turn: await lastBegun(publisher, newest), asked: await newestApprovals(publisher, conversation) };
   const approvals = currentApprovals(records);
   if (!(await areValid(options, records))) {
@@ -227,7 +237,10 @@ async function admit(publisher: Publisher, conversation: string, options: TurnOp
     }
     throw refusalOf("turn_outdated");
   }
-  if (decisions.length === 0 && after !== undefined && approvals !== undefined && !hasEnded(approvals.state)) {
+  // A back end that gets no messages knows a decision only by the run's id.
+  const isDecision =
+    decisions.length > 0 || (!options.input && approvals && isContinuationOf(String(id), approvals.id));
+  if (!isDecision && approvals !== undefined && !hasEnded(approvals.state)) {
     // A new message withdraws the questions, unless an answer comes first: that one must be acted on.
     if (!hasAnswer(approvals)) await closeApprovals(publisher, approvals);
     if (hasAnswer(await publisher.getRun(conversation, approvals.id, { parts: false }))) {

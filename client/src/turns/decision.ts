@@ -2,15 +2,16 @@
 
 import { retryMillis } from "../context.ts";
 import { pause } from "../deferred.ts";
+import { entryOf, hasEnded } from "../runs/run.ts";
 import type { TurnFollower, TurnsView } from "./follower.ts";
 import { requestTurn } from "./request.ts";
-import { newRunId } from "./turn.ts";
+import { chatPart, newRunId } from "./turn.ts";
 
 /** How long a tab leaves it to the one that gave the last answer to ask for the next turn. */
 export const patienceMillis = 3_000;
 
 /** Whether a user has answered, and neither a turn nor a Stop has followed. A restore makes the answers void. */
-export const hasPendingAnswer = ({ approvals }: TurnsView): boolean =>
+export const hasPendingAnswer = ({ approvals }: Pick<TurnsView, "approvals">): boolean =>
   approvals !== undefined &&
   !approvals.cancelRequested &&
   approvals.state !== "cancelled" &&
@@ -28,6 +29,10 @@ export async function awaitAnswers(turns: TurnFollower): Promise<void> {
   );
 }
 
+/** A turn without a chunk may still fail, and leave the decision pending. */
+const isStarting = ({ newest }: TurnsView): boolean =>
+  newest !== undefined && !hasEnded(newest.state) && !entryOf(newest.parts, chatPart);
+
 /**
  * Goes on asking for the turn after the user has left the chat, and then stops the follower.
  * It ends with the decision: at a turn, a Stop, a deletion, the loss of access or the client's end.
@@ -41,7 +46,7 @@ export async function carryOut(
   const over = new AbortController();
   const { signal } = over;
   const isOver = (view: TurnsView): boolean =>
-    view.state === "ended" || view.approvals?.id !== approvals?.id || !hasPendingAnswer(view);
+    view.state === "ended" || (!isStarting(view) && (view.approvals?.id !== approvals?.id || !hasPendingAnswer(view)));
   void turns.until(isOver).then(() => over.abort());
   for (let attempt = 0; ; attempt++) {
     await pause(retryMillis(attempt, undefined), signal);

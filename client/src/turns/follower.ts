@@ -11,7 +11,7 @@ import { hasEnded, isDeletion, revOf, type Run, type RunSummary } from "../runs/
 import { type Host, Tracker } from "../runs/tracker.ts";
 import type { Status } from "../status.ts";
 import type { Standing } from "../stores/following.ts";
-import { approvalLabel, isCurrent, isRequested, neverBegan, turnLabel } from "./turn.ts";
+import { approvalLabel, approvalRunOf, isCurrent, isRequested, neverBegan, turnLabel } from "./turn.ts";
 
 export interface TurnsOptions {
   /** `metadata.format` of the turns to show. */
@@ -304,7 +304,7 @@ export class TurnFollower extends Tracker {
     }
     throwIfAborted(signal);
     // An old run that is missing has expired, and stays on the page. A newer one was lost in a restore.
-    const oldest = page.runs.at(-1);
+    const oldest = page.runs.findLast((run) => !this.#mayOutlast(run, listed));
     for (const run of this.#runs.values()) {
       if (oldest && !listed.has(run.id) && run.startedAt > oldest.startedAt) this.#runs.delete(run.id);
     }
@@ -316,6 +316,13 @@ export class TurnFollower extends Tracker {
     this.#hasEarlier = shown.length > limit;
     this.isLoading = false;
     this.changed();
+  }
+
+  /** A finished approval run, and the turn that asked, may still be stored when later turns have expired. */
+  #mayOutlast({ id, exclusive }: RunSummary, listed: ReadonlyMap<string, RunSummary>): boolean {
+    const known = this.#runs.get(id);
+    const asked = exclusive === approvalLabel ? id : known && approvalRunOf(known);
+    return asked !== undefined && (listed.get(asked)?.state ?? "completed") === "completed";
   }
 
   #page(options: ListOptions, signal: AbortSignal): Promise<RunPage> {

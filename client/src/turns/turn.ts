@@ -29,6 +29,10 @@ export const newApprovalRunId = (): string => `approval-${randomId()}`;
 /** Pages that know no `after` give a continuation this id, so that all of them ask for the same run. */
 export const continuationIdOf = (approvalRun: string): string => approvalRun.replace(/^approval-/, "chat-");
 
+/** Whether a page has derived this id from the approval run. The last four digits count its tries. */
+export const isContinuationOf = (id: string, approvalRun: string): boolean =>
+  id.slice(0, -4) === continuationIdOf(approvalRun).slice(0, -4);
+
 const unansweredPrefix = "chat-dec1ded0";
 
 /**
@@ -47,6 +51,9 @@ export function approvalRunOf({ result }: Pick<Run, "result">): string | undefin
   return typeof id === "string" ? id : undefined;
 }
 
+/** The id of the approval run whose decisions a turn has left pending, because it failed before its first chunk. */
+export const pendingRunOf = ({ result }: { readonly result?: unknown }): unknown => fieldsOf(result).pending_run;
+
 /** The ids in the field `approvals` of a turn's result, or of an approval run's metadata. */
 export function approvalIdsOf(holder: unknown): readonly unknown[] {
   const { approvals } = fieldsOf(holder);
@@ -60,11 +67,12 @@ export const isAnswer = ({ answer, metadata }: Question, value: unknown): boolea
     (one) => JSON.stringify(one) === JSON.stringify(value),
   );
 
-type Started = Pick<RunSummary, "id" | "attempt" | "startedAt" | "metadata">;
+type Started = Pick<RunSummary, "id" | "attempt" | "startedAt" | "metadata"> & { readonly result?: unknown };
 
 /** Whether neither a later turn nor a later attempt has superseded an approval run. */
-export const isCurrent = ({ metadata, startedAt }: Started, newest: Started | undefined): boolean =>
+export const isCurrent = ({ id, metadata, startedAt }: Started, newest: Started | undefined): boolean =>
   newest === undefined ||
+  pendingRunOf(newest) === id ||
   (metadata.turn === newest.id ? metadata.attempt === newest.attempt : startedAt > newest.startedAt);
 
 /**
@@ -88,6 +96,12 @@ export const refusalOf = (code: TurnRefusal): RequestError => new RequestError("
 export const mustReload = (): RequestError =>
   new RequestError("refused", "This chat may have newer messages. Reload the page, then send again.", {
     code: "turn_outdated",
+  });
+
+/** For a page that cannot send a stored decision by itself. */
+export const decisionIsPending = (): RequestError =>
+  new RequestError("refused", "A decision in this chat has not been carried out yet. Retry it or stop it first.", {
+    code: "turn_in_progress",
   });
 
 const isRefusalCode = (code: unknown): code is TurnRefusal => typeof code === "string" && Object.hasOwn(refusals, code);

@@ -88,7 +88,7 @@ async def stream_answer(turn: AsyncTurn, request: ChatRequest) -> None:
                 async for chunk in answer(messages):
                     await turn.write(chunk)
             finally:
-                save_case(id, with_answer(load_case(id) or [], messages))
+                save_case(id, with_answer(load_case(id) or [], messages, incomplete=turn.incomplete))
 
 
 @app.post("/api/cases/{id}/export", status_code=202)

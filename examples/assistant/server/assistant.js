@@ -22,12 +22,12 @@ const tools = {
 
 /**
  * @param {import("ai").UIMessage[]} messages @param {AbortSignal} abortSignal
- * @param {(error: unknown) => string} onError @param {(messages: import("ai").UIMessage[]) => void} saveAnswer
+ * @param {(error: unknown) => string} onError @param {(result: import("@statuswire/client/server").FinishedAnswer<import("ai").UIMessage>) => void} saveAnswer
  */
 export async function answer(messages, abortSignal, onError, saveAnswer) {
   const instructions = "You help a shop's support team with orders. Be brief.";
   return streamText({ model, instructions, tools, messages: await convertToModelMessages(messages), stopWhen: isStepCount(5), abortSignal })
-    .toUIMessageStream({ originalMessages: messages, generateMessageId: generateId, onError, onFinish: (result) => saveAnswer(result.messages) });
+    .toUIMessageStream({ originalMessages: messages, generateMessageId: generateId, onError, onFinish: (result) => saveAnswer(result) });
 }
 
 /** @param {AbortSignal} signal @param {(text: string, step: number, total: number) => Promise<unknown>} report */

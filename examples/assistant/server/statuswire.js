@@ -18,7 +18,7 @@ export const createConversation = (id, settings) => publisher.putConversation(id
  */
 export const startAnswer = (request, answer) =>
   streamChat(publisher, { ...request, timeout }, ({ signal }, { onError }) =>
-    answer(updateCase(request.chatId, (saved) => withRequest(saved, request)), signal, onError, (all) => updateCase(request.chatId, (saved) => withAnswer(saved, all))),
+    answer(updateCase(request.chatId, (saved) => withRequest(saved, request)), signal, onError, (result) => updateCase(request.chatId, (saved) => withAnswer(saved, result))),
   ).then(() => undefined, (error) => (isTurnRefusal(error) ? error.message : Promise.reject(error)));
 
 /** @param {string} id @param {string} title @param {(signal: AbortSignal, report: (text: string, step: number, total: number) => Promise<unknown>) => Promise<string>} work */

@@ -30,6 +30,7 @@ export function Chat({ id, user }: { id: string; user: string }) {
             <li key={message.id} className={message.role}>
               <span className="author">{message.role === "user" ? message.metadata?.author : "Assistant"}</span>
               {[...message.parts.entries()].map(([position, part]) => <MessagePart key={position} part={part} decide={addToolApprovalResponse} />)}
+              {message.metadata?.incomplete && <span className="badge">Incomplete answer</span>}
             </li>
           ))}
         </ol>

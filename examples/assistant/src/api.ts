@@ -1,7 +1,7 @@
 // Requests to the application's back end.
 import type { UIMessage } from "ai";
 
-export type Message = UIMessage<{ author: string }, never, { refund: { input: { order: string; amount: number }; output: { refunded: boolean } } }>;
+export type Message = UIMessage<{ author?: string; incomplete?: string }, never, { refund: { input: { order: string; amount: number }; output: { refunded: boolean } } }>;
 
 export interface Session {
   readonly user?: string;

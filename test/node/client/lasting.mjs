@@ -81,6 +81,59 @@ describe("a chat", { concurrency: true }, () => {
     assert.deepEqual(room.saved.map(lineOf), ["slowly now", "slowly.now."]);
   });
 
+  for (const what of ["conversation", "turn"]) {
+    test(`that has slept through the deletion of its ${what} does not send the messages back`, MAY_HANG, async (t) => {
+      const room = await Room.create(t, { saves: "turn" });
+      const laptop = await open(room, { loads: true });
+      await laptop.chat.sendMessage({ text: "secret" });
+      const [{ id }] = (await room.publisher.listRuns(room.id)).runs;
+      laptop.device.sleep();
+      await room.server.run(...(what === "turn" ? ["run", "delete", room.id, id] : ["conversation", "delete", room.id]));
+      room.saved = [];
+      await room.create();
+      const sent = laptop.chat.sendMessage({ text: "new" });
+      laptop.device.wake();
+      await sent;
+      assert.deepEqual([laptop.chat.error?.code, room.saved], ["turn_outdated", []]);
+      await laptop.shows([], "error");
+      await laptop.chat.sendMessage({ text: "new" });
+      assert.deepEqual(room.saved.map(lineOf), ["new", "new."]);
+    });
+  }
+
+  test("with its own useChat does not write deleted messages back", MAY_HANG, async (t) => {
+    const room = await Room.create(t, { saves: "turn" });
+    const { chat } = await room.plain();
+    await chat.sendMessage({ text: "secret" });
+    room.saved = [];
+    await chat.sendMessage({ text: "new" });
+    assert.deepEqual(room.saved.map(lineOf), ["new", "new."]);
+  });
+
+  const causesOf = (messages) => messages.map(({ metadata }) => metadata?.incomplete);
+  for (const cause of ["length", "error", "stopped"]) {
+    test(`marks an incomplete answer in the page and in the saved messages: ${cause}`, MAY_HANG, async (t) => {
+      const room = await Room.create(t, { saves: "turn", run: { onError: () => "Failed." } });
+      const { chat, shows } = await open(room);
+      room.hold();
+      const sent = chat.sendMessage({ text: cause === "stopped" ? "slowly now" : cause });
+      if (cause === "stopped") await shows(["slowly now", "slowly."], "streaming").then(() => chat.stop());
+      await sent;
+      await eventually(() => causesOf(chat.messages)[1] === cause);
+      await eventually(async () => (await room.states())[0] !== "running");
+      room.release();
+      await eventually(() => room.saved.length === 2);
+      await chat.sendMessage({ text: "whole" });
+      for (const messages of [chat.messages, room.saved]) assert.deepEqual(causesOf(messages), [undefined, cause, undefined, undefined]);
+    });
+  }
+
+  test("with its own useChat marks an answer that has stopped early", MAY_HANG, async (t) => {
+    const { chat } = await (await Room.create(t, { stores: false })).plain();
+    await chat.sendMessage({ text: "length" });
+    assert.deepEqual(causesOf(chat.messages), [undefined, "length"]);
+  });
+
   test("shows the saved messages after a turn that has outlasted the later ones", MAY_HANG, async (t) => {
     const room = await Room.create(t, { saves: "list" });
     const first = await open(room);
@@ -219,6 +272,81 @@ describe("an approval during an outage of the back end", { concurrency: true }, 
       await room.converges([tab], refunded);
       assert.equal(room.refunds, 1);
     });
+  }
+
+  for (const [what, act] of Object.entries({
+    stays: ({ chat }) => chat.sendMessage({ text: "next" }),
+    leaves: ({ shared }) => shared.close(),
+  })) {
+    test(`outlasts turns that fail before their first chunk, if the user ${what}`, MAY_HANG, async (t) => {
+      const room = await Room.create(t, { saves: "turn", run: { onError: () => "Failed." } });
+      room.run.controllers = [room.user("alice")];
+      const tab = await room.shared();
+      await tab.chat.sendMessage({ text: "refund" });
+      room.isDatabaseDown = true;
+      await tab.decide(true);
+      await eventually(() => tab.chat.error?.message === "Failed." && tab.chat.status === "submitted");
+      await act(tab);
+      await eventually(() => room.failures >= 2);
+      room.isDatabaseDown = false;
+      await room.converges([], refunded);
+      await eventually(async () => !(await room.states()).includes("running"));
+      assert.deepEqual([room.refunds, room.saved.map(lineOf)], [1, refunded]);
+    });
+  }
+
+  test("is not saved as denied if its turn has saved nothing", MAY_HANG, async (t) => {
+    const room = await Room.create(t, { saves: "turn" });
+    const chunks = [{ type: "start" }, { type: "error", errorText: "Failed." }];
+    const backEnds = [room.send, (request) => streamChat(room.publisher, { ...plain(request), hideErrors: false }, () => ReadableStream.from(chunks)), room.send];
+    const tab = await room.shared("alice", { send: (request) => backEnds.shift()(request) });
+    await tab.chat.sendMessage({ text: "refund" });
+    await tab.decide(true);
+    await tab.shows(["refund", "refund.[refund output-error]"], "error");
+    await tab.chat.sendMessage({ text: "next" });
+    assert.deepEqual(room.saved.map(lineOf), ["refund", "refund.[refund output-error]", "next", "next."]);
+  });
+
+  for (const stores of [false, true]) {
+    async function approveInOwnChat(t) {
+      const room = await Room.create(t, { stores });
+      const tab = await room.plain();
+      await tab.chat.sendMessage({ text: "refund" });
+      room.isDown = true;
+      await tab.decide(true);
+      const messages = plain(tab.chat.messages);
+      void tab.chat.sendMessage();
+      await eventually(() => room.failures >= 1);
+      return { room, tab, messages };
+    }
+    const kind = `a page with its own useChat${stores ? ", whose back end passes messages" : ""}`;
+
+    test(`is not dropped by other messages in ${kind}`, MAY_HANG, async (t) => {
+      const { room, tab } = await approveInOwnChat(t);
+      await tab.chat.sendMessage({ text: "next" });
+      assert.equal(tab.chat.error.code, "turn_in_progress");
+      const send = (request) => streamChat(room.publisher, { chatId: room.id, runId: request.runId, ...(stores && { messages: request.messages }) }, () => ReadableStream.from([]));
+      const bob = await room.plain("bob", { send });
+      await bob.chat.sendMessage({ text: "other" });
+      assert.equal(bob.chat.error?.code, stores ? "turn_in_progress" : undefined);
+      room.isDown = false;
+      await eventually(() => room.refunds === 1);
+    });
+
+    for (const isRetried of [true, false]) {
+      test(`shows after a reload of ${kind}, and is ${isRetried ? "retried" : "withdrawn"}`, MAY_HANG, async (t) => {
+        const { room, tab, messages } = await approveInOwnChat(t);
+        await tab.client.close();
+        const { chat, transport } = await room.plain("alice", { messages, send: (request) => room.send(request) });
+        await chat.resumeStream();
+        assert.match(chat.error.message, /not been carried out/);
+        await eventually(() => tab.chat.status === "error");
+        room.isDown = false;
+        if (!isRetried) await transport.cancel(room.id);
+        await chat.sendMessage(isRetried ? undefined : { text: "next" });
+        assert.deepEqual([chat.error, room.refunds], [undefined, isRetried ? 1 : 0]);
+      });
+    }
   }
 
   test("is withdrawn by Stop", MAY_HANG, async (t) => {

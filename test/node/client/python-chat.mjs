@@ -198,9 +198,12 @@ test("both libraries add a turn to saved messages in the same way", MAY_HANG, as
     ["request", "u1 a1", "u1* a1* s u2", "u1 a1 u2"],
     ["request", "u1 a1", "u1 a1 s", "u1 a1"],
     ["request", "u1", "u1 a1 u2", "u1 a1 u2"],
-    ["request", "", "u1 a1 u2", "u1 a1 u2"],
+    ["request", "", "u1 a1 u2", "u1 a1 u2", { after: null }],
+    ["request", "", "u1 a1 u2", "u2"],
+    ["request", "u1 a?", "u1 a! u2", "u1 output-error u2"],
+    ["answer", "u1", "u1 a1", "u1 a1", { finishReason: "length" }],
     ["request", "u1 a1 u2 a2 u3 a3", "u2*", "u1 a1 u2*"],
-    ["request", "u1 a1 u2 a2", "u1 a1 u3", "u1 a1 u3", editId],
+    ["request", "u1 a1 u2 a2", "u1 a1 u3", "u1 a1 u3", { runId: editId }],
     ["request", "u1 a?", "u1 a!", "u1 approval-responded"],
     ["request", "u1 a?", "u2", "u1 output-denied u2"],
     ["request", "u1 a!", "u2", "u1 output-error u2"],
@@ -210,10 +213,17 @@ test("both libraries add a turn to saved messages in the same way", MAY_HANG, as
     ["answer", "u1 a+", "u1 a?", "u1 a+"],
     ["answer", "u2", "u1 a1", "u2"],
   ];
-  const calls = cases.map(([kind, saved, given, , runId = "r"]) => [kind, list(saved), kind === "request" ? { runId, messages: list(given) } : list(given)]);
+  const calls = cases.map(([kind, saved, given, , more]) => [kind, list(saved), { runId: "r", messages: list(given), ...more }]);
   const results = calls.map(([kind, saved, given]) => (kind === "request" ? withRequest : withAnswer)(saved, given));
   assert.deepEqual(results.map(names), cases.map(([, , , wanted]) => wanted));
-  const script = "import json, sys, statuswire\nprint(json.dumps([getattr(statuswire, f'with_{kind}')(*rest) for kind, *rest in json.loads(sys.argv[1])]))";
+  const script = `
+import json, sys
+from statuswire import with_answer, with_request
+def add(kind, saved, given):
+    if kind == "request":
+        return with_request(saved, given)
+    return with_answer(saved, given["messages"], incomplete=given.get("finishReason"))
+print(json.dumps([add(*call) for call in json.loads(sys.argv[1])]))`;
   const env = { ...process.env, PYTHONPATH: join(root, "python", "src") };
   const { stdout } = await promisify(execFile)(process.env.STATUSWIRE_PYTHON ?? "/usr/bin/python3", ["-c", script, JSON.stringify(calls)], { env });
   assert.deepEqual(JSON.parse(stdout), JSON.parse(JSON.stringify(results)));

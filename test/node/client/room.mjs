@@ -53,6 +53,7 @@ let count = 0;
 /**
  * A conversation of Alice and Bob, and its back end. The model echoes the user. It calls a tool for each word that names
  * one. After the word "slowly" it, and after "refund" the tool, waits for `release`, if `hold` was called.
+ * The words "length" and "error" become its finish reason.
  */
 export class Room {
   id = `room-${++count}`;
@@ -60,6 +61,7 @@ export class Room {
   prompts = [];
   saved = [];
   isDown = false;
+  isDatabaseDown = false;
   failures = 0; // requests while it was down
   #gate;
   #open;
@@ -103,7 +105,8 @@ export class Room {
     }
     yield { type: "text-end", id: "0" };
     for (const toolName of calls) yield { type: "tool-call", toolCallId: `call-${++count}`, toolName, input: '{"order":7}' };
-    yield { type: "finish", finishReason: { unified: calls.length > 0 ? "tool-calls" : "stop" }, usage: { inputTokens: {}, outputTokens: {} } };
+    const unified = words.find((word) => word === "length" || word === "error") ?? (calls.length > 0 ? "tool-calls" : "stop");
+    yield { type: "finish", finishReason: { unified }, usage: { inputTokens: {}, outputTokens: {} } };
   }
 
   send = async (request, options = {}) => {
@@ -119,10 +122,11 @@ export class Room {
     const prompt = await convertToModelMessages(options.validates === false ? messages : await validateUIMessages({ messages }));
     const answer = (run, given, stream) => streamText({ model, messages: given, allowSystemInMessages: true, tools, abortSignal: run.signal }).toUIMessageStream(stream);
     const answerAndSave = async (run) => {
+      if (this.isDatabaseDown) throw new Error(`no database (${++this.failures})`);
       const isWhole = this.saves === "list";
-      const all = isWhole ? messages : withRequest(this.saved, { runId, messages, changes });
+      const all = isWhole ? messages : withRequest(this.saved, { runId, after: seen, messages, changes });
       this.saved = plain(all);
-      const onFinish = (result) => void (this.saved = plain(isWhole ? result.messages : withAnswer(this.saved, result.messages)));
+      const onFinish = (result) => void (this.saved = plain(isWhole ? result.messages : withAnswer(this.saved, result)));
       return answer(run, await convertToModelMessages(all), { originalMessages: all, generateMessageId: generateId, onFinish });
     };
     return streamChat(options.publisher ?? this.publisher, { chatId, runId, timeoutMillis: 600_000, ...(this.stores && { messages, after: seen, changes }), ...this.run, ...options.run }, (run) =>

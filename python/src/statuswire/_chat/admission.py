@@ -32,10 +32,18 @@ class TurnRequest(Claims):
     input: Object | None
     settings: Object
     began: float = field(default_factory=time.monotonic)
+    closes_later: bool = False
+    """Whether the caller ends `decided` itself, at the first chunk."""
+    decided: StoredRun | None = None
+    """Set by `start_turn`: the approval run whose answers the turn carries out, if it is still open."""
 
     @property
     def attempt(self) -> Attempt | None:
         return self.settings.get("attempt")
+
+    def carries_out(self, asked: StoredRun) -> bool:
+        """A back end that gets no messages knows a decision only by the run's id."""
+        return bool(self.decisions) or (self.input is None and approvals.is_continuation(self.id, asked))
 
     def __post_init__(self) -> None:
         if not isinstance(self.after, str | EllipsisType | None):
@@ -57,12 +65,23 @@ async def start_turn(session: Session, request: TurnRequest) -> Worker:
         if request.input is not None:
             worker.write(record_of({"type": "input", **request.input}), "input")
         await worker.outbox.flush()
-        await approvals.withdraw(session, request.conversation)
+        request.decided = await _supersede_approvals(session, request)
     except (StatuswireError, asyncio.CancelledError):
         with suppress(StatuswireError):
             await worker.end(error="The message could not be stored.")
         raise
     return worker
+
+
+async def _supersede_approvals(session: Session, request: TurnRequest) -> StoredRun | None:
+    """Ends the open approval run, or returns it if the caller does."""
+    asked = await approvals.newest(session, request.conversation, approvals.LABEL)
+    if asked and not asked.ended and request.closes_later and request.carries_out(asked):
+        is_decided = all(question.state != "open" for question in asked.questions.values())
+        if is_decided and approvals.has_answer(asked):
+            return asked
+    await approvals.end_without_worker(session, asked)
+    return None
 
 
 async def _start_once(session: Session, request: TurnRequest) -> Worker:
@@ -128,8 +147,7 @@ async def _admit(session: Session, request: TurnRequest) -> str:
         raise _refusal(not turn.ended)
     if turn and not turn.ended:
         turn = await _await_stop(session, turn)
-    if request.has_claims or request.after is not ...:
-        await _check_decisions(session, request, turn)
+    await _check_decisions(session, request, turn)
     return turn.id if turn else ""
 
 
@@ -160,7 +178,7 @@ async def _check_decisions(session: Session, request: TurnRequest, turn: StoredR
         ):
             await approvals.ask_again(session, asked, request.controllers, request.began)
         raise _refusal(False)
-    if asked and not asked.ended and not request.decisions and request.after is not ...:
+    if asked and not asked.ended and not request.carries_out(asked):
         # A new message withdraws the questions, unless an answer comes first: that one must be acted on.
         if not approvals.has_answer(asked):
             await approvals.end_without_worker(session, asked)

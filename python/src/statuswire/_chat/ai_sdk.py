@@ -52,10 +52,13 @@ def chat(self: Session, conversation: Id, request: object, options: TurnOptions,
         has_stray_approval=any(_has_stray(step, one is last) for one in messages for step in _steps_of(one)),
         controllers=settings.get("controllers"),
         settings=settings,
+        closes_later=True,
     )
 
     async def start() -> Answer:
-        return _Chunks(await start_turn(self, turn), turn.controllers, last, hide_errors)
+        answer = _Chunks(await start_turn(self, turn), turn.controllers, last, hide_errors)
+        answer.decided = turn.decided
+        return answer
 
     return start()
 
@@ -156,6 +159,8 @@ class _Chunks(Answer):
 
     def write(self, event: Object) -> None:
         chunk = {name: value for name, value in event.items() if value is not None or name in _NULLABLE}
+        if chunk["type"] != "error":
+            self.close_decided()
         if chunk["type"] == "finish":
             self._note_reason(str(chunk.get("finishReason", "stop")))
         if self._hide_errors and chunk["type"] == "error":
@@ -203,6 +208,9 @@ class _Chunks(Answer):
                 self.write({"type": "error", "errorText": _FAILURES[reason]})
         elif stop := early_stop_of(reason):
             self.worker.write(str(stop), f"chat{STOP_SUFFIX}", replace=True)
+            self.incomplete = stop.cause
+        else:
+            self.incomplete = None
 
     def _track_results(self, chunk: Object) -> None:
         call = str(chunk.get("toolCallId"))

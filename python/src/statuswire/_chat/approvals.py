@@ -10,7 +10,7 @@ from .. import _runs, _starts
 from .._arguments import random_id, run_path
 from .._conversations import unless
 from .._errors import RunCancelledError, RunEndedError, StatuswireError
-from .._json import Object, encode_exactly, given
+from .._json import Object, encode_exactly, fields_of, given
 from .._models import StoredRun, read_run
 from .._options import RunOptions, settings_of
 from .._questions import Questions, question_of
@@ -73,6 +73,11 @@ async def end_without_worker(session: Session, run: StoredRun | None) -> None:
 async def withdraw(session: Session, conversation: str) -> None:
     """Ends the open approval run, so that no further answer counts."""
     await end_without_worker(session, await newest(session, conversation, LABEL))
+
+
+def is_continuation(id: str, approvals: StoredRun) -> bool:
+    """Reports whether a page has derived a turn's id from the approval run. The last four digits count its tries."""
+    return id[:-4] == f"chat-{approvals.id.removeprefix('approval-')}"[:-4]
 
 
 async def ask(turn: Worker, approvals: list[Approval], controllers: list[str] | None) -> str:
@@ -145,6 +150,8 @@ async def _ask(holder: Worker, approvals: list[Approval], turn: Worker | None) -
 
 def is_current(approvals: StoredRun, turn: StoredRun | None) -> bool:
     """Reports whether neither a later turn nor a later attempt has superseded an approval run."""
+    if turn and fields_of(turn.result).get("pending_run") == approvals.id:
+        return True
     if turn and approvals.metadata.get("turn") == turn.id:
         return approvals.metadata.get("attempt") == turn.attempt
     return turn is None or approvals.started_at > turn.started_at

@@ -26,22 +26,27 @@ def with_request(saved: Sequence[Object], request: object) -> list[Object]:
     if not given or not _is_shown(given[-1]):
         return list(saved)
     sent = given[-1]
-    messages = [*saved, *_unsaved(saved, [message for message in given[:-1] if _is_shown(message)])]
+    earlier = [message for message in given[:-1] if _is_shown(message)]
+    # Only a shared chat checks its list before it sends. Any other may still show a chat that was deleted.
+    may_be_deleted = not saved and "after" not in body
+    messages = [] if may_be_deleted else [*(_with_approvals(one, earlier) for one in saved), *_unsaved(saved, earlier)]
     cut = _index(messages, sent)
     if cut is None and sent["role"] == "user":
         cut = _edited(messages, str(body.get("runId")))
     return [*map(_concluded, messages[:cut]), sent]
 
 
-def with_answer(saved: Sequence[Object], messages: Sequence[Object]) -> list[Object]:
+def with_answer(saved: Sequence[Object], messages: Sequence[Object], *, incomplete: str | None) -> list[Object]:
     """Returns the saved messages with an answer, which is the last of `messages`.
 
+    Pass the turn's `incomplete`, which becomes `metadata.incomplete`.
     A later turn may have been saved first, and it stays.
     """
     result = list(saved)
     answer = messages[-1] if messages else {}
     if answer.get("role") != "assistant" or not answer.get("parts"):
         return result
+    answer = _with_incomplete(answer, incomplete)
     if (index := _index(saved, answer)) is not None:
         was_continued = len(saved[index]["parts"]) > len(answer["parts"])
         if not was_continued:
@@ -49,6 +54,30 @@ def with_answer(saved: Sequence[Object], messages: Sequence[Object]) -> list[Obj
     elif len(messages) > 1 and (question := _index(saved, messages[-2])) is not None:  # or an edit has removed it
         result.insert(question + 1, answer)
     return result
+
+
+def _with_incomplete(message: Object, cause: str | None) -> Object:
+    """Without a cause, it removes the mark of a message that has been continued. Metadata that is no object stays."""
+    metadata = {} if message.get("metadata") is None else message["metadata"]
+    if not isinstance(metadata, dict) or metadata.get("incomplete") == cause:
+        return message
+    others = {name: value for name, value in metadata.items() if name != "incomplete"}
+    return message | {"metadata": others if cause is None else others | {"incomplete": cause}}
+
+
+def _with_approvals(message: Object, shown: list[Object]) -> Object:
+    """The turn that carried an approval may not have saved it. Such a call must not be concluded as denied."""
+    if (index := _index(shown, message)) is None:
+        return message
+    theirs = objects_in(shown[index].get("parts"))
+    approved = [part.get("toolCallId") for part in theirs if fields_of(part.get("approval")).get("approved") is True]
+    parts = [
+        part | {"state": "approval-responded", "approval": fields_of(part.get("approval")) | {"approved": True}}
+        if part.get("state") == "approval-requested" and part.get("toolCallId") in approved
+        else part
+        for part in objects_in(message.get("parts"))
+    ]
+    return message | {"parts": parts}
 
 
 def _is_shown(message: Object) -> bool:
