@@ -70,6 +70,7 @@ export class TurnFollower extends Tracker {
   #limit: number;
   #hasEarlier = false; // more turns are stored than were loaded
   #gap: { readonly after: string | undefined } | undefined; // events are missing since this turn was the newest
+  #unwatched: Promise<void> | undefined; // the connection that listed the turns, until the subscription has begun
   #needsList = false;
   #working: AbortSignal | undefined; // of the session that has a loop running
   #hasLoaded = false;
@@ -281,9 +282,14 @@ export class TurnFollower extends Tracker {
   async #list(signal: AbortSignal): Promise<void> {
     this.#needsList = false;
     if (this.#needsClearing) this.#clear();
+    // A subscription that begins on a later connection does not report what happened in between.
+    const isUnwatched = this.epoch === undefined;
+    if (this.#unwatched !== undefined && this.#unwatched !== this.host.client.connected) this.#noteGap();
+    this.#unwatched = undefined;
     const gap = this.#gap;
     const limit = this.#limit;
     const page = await this.#page({}, signal);
+    if (isUnwatched) this.#unwatched = this.host.client.connected;
     // Other runs, such as background jobs, may have pushed the chat off that page.
     const further = page.next === undefined ? [] : await this.#listChat(limit + 1, signal);
     const listed = new Map([...page.runs, ...further].map((run) => [run.id, run]));

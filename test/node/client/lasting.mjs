@@ -66,6 +66,26 @@ describe("a chat", { concurrency: true }, () => {
     }
   }
 
+  test("that fell asleep before its subscription began loads what it has missed", MAY_HANG, async (t) => {
+    const room = await Room.create(t, { on: brief, saves: "list" });
+    const device = new Device();
+    let dropsJoins = true;
+    class Slow extends device.WebSocket {
+      send(data) {
+        const text = Buffer.from(data).toString().replaceAll(/H?PUB \S*join.*\r\n.*\r\n/gi, "");
+        super.send(dropsJoins ? text : data);
+      }
+    }
+    const [laptop, phone] = [await open(room, { loads: true, device, socket: Slow }), await open(room)];
+    device.sleep();
+    dropsJoins = false;
+    await phone.chat.sendMessage({ text: "one" });
+    await expiry(room);
+    device.wake();
+    await laptop.chat.sendMessage({ text: "last" });
+    assert.deepEqual([laptop.chat.error?.code, questionsOf(room.saved)], ["turn_outdated", ["one"]]);
+  });
+
   test("that has slept through the end of an answer does not send the half that it has", MAY_HANG, async (t) => {
     const room = await Room.create(t, { saves: "list" });
     const [laptop, phone] = [await open(room), await open(room)];
