@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { MAY_HANG } from "../until.mjs";
 import { Device } from "./device.mjs";
-import { root } from "./peers.mjs";
+import { root, sdkVersion } from "./peers.mjs";
 import { asked, eventually, lineOf, plain, project, refunded, Room } from "./room.mjs";
 import { Server } from "./statuswire.mjs";
 
@@ -144,7 +144,10 @@ describe("a chat", { concurrency: true }, () => {
       room.release();
       await eventually(() => room.saved.length === 2);
       await chat.sendMessage({ text: "whole" });
-      for (const messages of [chat.messages, room.saved]) assert.deepEqual(causesOf(messages), [undefined, cause, undefined, undefined]);
+      // SDK 6 does not tell `onFinish` that its stream was cancelled.
+      const savedCause = cause === "stopped" && sdkVersion === 6 ? "error" : cause;
+      assert.deepEqual(causesOf(chat.messages), [undefined, cause, undefined, undefined]);
+      assert.deepEqual(causesOf(room.saved), [undefined, savedCause, undefined, undefined]);
     });
   }
 
