@@ -335,16 +335,12 @@ def test_a_message_without_after_does_not_drop_a_decision(sw, c):
     assert outcome(sw.chat, c, {"messages": message("2", None)["messages"]}) == "turn_in_progress"
 
 
-def test_a_decision_is_pending_until_the_first_chunk(sw, c):
+def test_a_turn_that_fails_before_its_first_chunk_is_not_repeated(sw, c):
     asked = approve(sw, c)
-    with pytest.raises(OSError, match="no database"), sw.chat(c, decision("2", "1", True)):
-        raise OSError("no database")
-    assert outcome(sw.chat, c, message("3", "2")) == "turn_in_progress"
-    turn = sw.chat(c, decision("4", "2", True))
-    turn.write({"type": "start"})
-    turn.end(error="The tool may have run.")
+    with pytest.raises(OSError, match="after the tool"), sw.chat(c, decision("2", "1", True)):
+        raise OSError("after the tool")
     assert sw.get_run(c, asked).ended
-    assert outcome(sw.chat, c, decision("5", "4", True)) == "turn_outdated"
+    assert outcome(sw.chat, c, decision("3", "2", True)) == "turn_outdated"
 
 
 @pytest.mark.parametrize(("reason", "cause"), [("stop", None), ("length", "length"), ("interrupted", "error")])

@@ -197,9 +197,12 @@ export class Thread {
     const { send } = this.#options;
     const own = (this.#own = { runId: newRunId(), left: new AbortController(), isSent: false as boolean });
     const { runId } = own;
+    const deletions = this.turns.losses + this.turns.deletedTurns;
     try {
       await this.turns.confirm(own.left.signal);
       await this.admit();
+      // The input still has what was deleted.
+      if (deletions !== this.turns.losses + this.turns.deletedTurns) throw refusalOf("turn_outdated");
       if (this.#isStale) await this.#recover(own.left.signal);
       const { turns, newest } = this.turns.view;
       // The newest turn may have another format, and the one that is shown may have expired.

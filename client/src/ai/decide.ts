@@ -15,7 +15,6 @@ import {
   chatPart,
   continuationIdOf,
   newUnansweredId,
-  pendingRunOf,
   refusalOf,
 } from "../turns/turn.ts";
 import { decisionsOf, toolPartsOf } from "./approvals.ts";
@@ -62,7 +61,7 @@ export async function answerApprovals(
       }
     }
   }
-  const runId = await afterFailures(runs, continuationIdOf(asked.id), isAdvisory);
+  const runId = isAdvisory ? await afterFailures(runs, continuationIdOf(asked.id)) : continuationIdOf(asked.id);
   return { runId, approvals: asked.id };
 }
 
@@ -81,7 +80,7 @@ export async function arePending(client: Client, chatId: string, approvals: stri
 async function stillCounts(runs: Runs, asked: Run): Promise<boolean> {
   if (asked.metadata.advisory === true) return true;
   const [newest] = (await runs.list({ exclusive: turnLabel, limit: 1 })).runs;
-  return isCurrent(asked, newest && ((await find(runs, newest.id, false)) ?? newest));
+  return isCurrent(asked, newest);
 }
 
 /** The open approval run, if it has answers that wait for their turn. */
@@ -99,12 +98,11 @@ export async function skipsDecision(runs: Runs, messages: readonly unknown[]): P
 }
 
 /** A continuation that failed before its first chunk may be requested again. All pages count on to the same id. */
-async function afterFailures(runs: Runs, id: string, isAdvisory: boolean): Promise<string> {
+async function afterFailures(runs: Runs, id: string): Promise<string> {
   const run = await find(runs, id, true);
-  if (run?.state !== "failed") return id;
-  const mayRepeat = pendingRunOf(run) !== undefined || (isAdvisory && !entryOf(run.parts, chatPart));
+  if (run?.state !== "failed" || entryOf(run.parts, chatPart)) return id;
   const next = id.slice(0, -4) + (Number.parseInt(id.slice(-4), 16) + 0x10001).toString(16).slice(-4);
-  return mayRepeat ? afterFailures(runs, next, isAdvisory) : id;
+  return afterFailures(runs, next);
 }
 
 const hasApproval = ({ metadata, questions }: Run, id: string): boolean =>

@@ -30,7 +30,6 @@ import {
   isTurnRefusal,
   mustReload,
   newRunId,
-  pendingRunOf,
   refusalOf,
 } from "../turns/turn.ts";
 import { answerOf, decisionsOf, type ToolPart, toolPartsOf } from "./approvals.ts";
@@ -113,8 +112,6 @@ export class Session<M extends UIMessage> {
     continuations: 0,
     options: undefined as ChatRequestOptions | undefined,
   };
-  /** The decisions that this tab has sent. They are its own again if their turn leaves them pending. */
-  #decided: { readonly approvals: string; readonly options: ChatRequestOptions | undefined } | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #continuing: ReturnType<typeof setTimeout> | undefined;
 
@@ -224,7 +221,6 @@ export class Session<M extends UIMessage> {
       });
       if (hasDecisions) this.#error = undefined;
       if (own.message) this.#sent.add(own.message.id);
-      if (this.#local.hasDecided && asked) this.#decided = { approvals: asked, options: this.#local.options };
       this.#moveTo(runId);
       this.#unfinished = undefined;
       this.#attempt = attemptKeyOf(this.#turns.view);
@@ -464,10 +460,6 @@ export class Session<M extends UIMessage> {
     }
     this.#attempt = attemptKeyOf(view);
     this.#moveTo(view.newest?.id ?? null);
-    if (this.#decided && this.#decided.approvals === view.approvals?.id) {
-      this.#local.hasDecided = true;
-      this.#local.options = this.#decided.options;
-    }
     const isOpen = turn !== undefined && !hasEnded(turn.state) && !turn.cancelRequested && !this.#stopped.has(turn.id);
     this.#unfinished = isOpen ? turn.id : undefined;
     const last = messages.at(-1);
@@ -536,13 +528,11 @@ export class Session<M extends UIMessage> {
    * An answer may come from a tab that has closed since, or from outside any page.
    * So every tab that may decide asks, until the turn has begun.
    */
-  #planContinuation({ approvals, turns }: TurnsView): boolean {
+  #planContinuation({ approvals }: TurnsView): boolean {
     const local = this.#local;
     if (!(local.hasDecided || approvals?.canControl)) return false;
     const firstMillis = local.hasDecided ? 0 : patienceMillis;
-    const failedTurns = turns.filter((turn) => approvals && pendingRunOf(turn) === approvals.id);
-    const failures = local.continuations + failedTurns.length;
-    const millis = failures > 0 ? retryMillis(failures, undefined) : firstMillis;
+    const millis = local.continuations > 0 ? retryMillis(local.continuations, undefined) : firstMillis;
     this.#continuing ??= setTimeout(() => {
       this.#continuing = undefined;
       if (this.#requests > 0 || !this.#isDecided(this.#chat.lastMessage)) return;

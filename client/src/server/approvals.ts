@@ -149,28 +149,20 @@ export async function closeApprovals(publisher: Publisher, run: StoredRun | unde
 export interface Arrival {
   readonly id: string;
   readonly hasDecisions: boolean;
-  /** Whether its worker calls `closeApprovals` at the first chunk. */
-  readonly closesLater: boolean;
 }
 
-/**
- * Ends the open approval run for a turn that has started, unless its answers must outlast that moment.
- * Returns the run if this turn carries them out, and leaves it to the worker to end it.
- */
+/** Ends the open approval run for a turn that has started, unless its answers wait for another turn. */
 export async function supersedeApprovals(
   publisher: Publisher,
   conversation: string,
-  { id, hasDecisions, closesLater }: Arrival,
-): Promise<StoredRun | undefined> {
+  { id, hasDecisions }: Arrival,
+): Promise<void> {
   const asked = await newestApprovals(publisher, conversation);
   if (asked !== undefined && !hasEnded(asked.state) && hasAnswer(asked)) {
     const carriesOut = hasDecisions || isContinuationOf(id, asked.id);
-    const isDecided = Object.values(asked.questions).every(({ state }) => state !== "open");
-    if (carriesOut && isDecided && closesLater) return asked;
-    if (!carriesOut && isRequested(id) && asked.metadata.advisory === true) return undefined;
+    if (!carriesOut && isRequested(id) && asked.metadata.advisory === true) return;
   }
   await closeApprovals(publisher, asked);
-  return undefined;
 }
 
 export const hasAnswer = ({ questions, cancelRequested }: StoredRun): boolean =>

@@ -15,6 +15,10 @@ export function failureIn(chunk: Chunk): Error | undefined {
   return reason === "error" ? streamError("stream_failed", "the model's stream has failed") : undefined;
 }
 
+/** Makes a missing ending count as a normal one. */
+export const withoutCut = (chunk: Chunk): Chunk =>
+  reasonIn(chunk) === "interrupted" ? ({ ...chunk, finishReason: "stop" } as Chunk) : chunk;
+
 /** Returns what the run must say about an answer that a `finish` chunk stops early. Call it for every chunk. */
 export function earlyStopIn(chunk: Chunk, toolCalls: ToolCalls): string | undefined {
   const earlyStop = reasonIn(chunk) && !failureIn(chunk) ? earlyStopOf(reasonIn(chunk)) : undefined;

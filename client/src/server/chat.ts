@@ -9,8 +9,8 @@ import { randomId } from "../id.ts";
 import { stopSuffix } from "../runs/early-stop.ts";
 import { fieldsOf } from "../status.ts";
 import { chatPart, isRequested, isTurnRefusal } from "../turns/turn.ts";
-import { closeApprovals, supersedeApprovals } from "./approvals.ts";
-import { earlyStopIn, failureIn } from "./chat-ending.ts";
+import { supersedeApprovals } from "./approvals.ts";
+import { earlyStopIn, failureIn, withoutCut } from "./chat-ending.ts";
 import { ChatErrors } from "./chat-errors.ts";
 import { ChunkWriter } from "./chunks.ts";
 import { textOf } from "./failure.ts";
@@ -61,6 +61,8 @@ export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" |
   readonly onError?: (error: unknown) => string;
   /** `false` shows every member the `errorText` of a chunk, which then does not go to `onError`. Default true. */
   readonly hideErrors?: boolean | undefined;
+  /** `false` is for a model's host that sends no ending, and accepts an answer that may be cut. Default true. */
+  readonly requireEnd?: boolean | undefined;
 }
 
 export interface ChatRun {
@@ -96,11 +98,12 @@ const takesTurns = ({ messages, after, attempt, parallel }: StreamChatOptions): 
  * error's text. A call without any of these options is not refused for it.
  */
 export async function streamChat(publisher: Publisher, options: StreamChatOptions, produce: Produce): Promise<ChatRun> {
-  const { messages, after, changes, parallel, hideErrors } = options;
+  const { messages, after, changes, parallel, hideErrors, requireEnd } = options;
   if (changes != null && !(isChanges(changes) && messages !== undefined)) {
     bad("changes must be those of the page's request, and needs its messages");
   }
   check("hideErrors", hideErrors, typeof hideErrors === "boolean", "true or false");
+  check("requireEnd", requireEnd, typeof requireEnd === "boolean", "true or false");
   check("messages", messages, Array.isArray(messages), "the messages of the page's request");
   if (parallel && (messages !== undefined || after !== undefined)) {
     bad("a parallel answer is no turn, so it takes neither messages nor after");
@@ -112,7 +115,7 @@ export async function streamChat(publisher: Publisher, options: StreamChatOption
   const started = await start(forTurn, titled);
   return {
     id: started.run.id,
-    finished: started.isNew ? answer(forTurn, started, titled, produce) : Promise.resolve(),
+    finished: started.isNew ? answer(forTurn, started.run, titled, produce) : Promise.resolve(),
   };
 }
 
@@ -146,6 +149,7 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
     parallel,
     category,
     hideErrors: _hideErrors,
+    requireEnd: _requireEnd,
     onError = logError,
     timeoutMillis = 30_000,
     ...rest
@@ -174,7 +178,6 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
       input,
       ...claims,
       awaitsStop: takesTurns(options),
-      closesLater: true,
       category,
     });
   if (messages !== undefined || after !== undefined) return asTurn();
@@ -188,7 +191,7 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
     }
     const started = await startUnlabelled(publisher, chatId, { ...run, replace: true });
     if (started.isNew && !parallel) {
-      const arrival = { id: started.run.id, hasDecisions: false, closesLater: false };
+      const arrival = { id: started.run.id, hasDecisions: false };
       await supersedeApprovals(publisher, chatId, arrival).catch((error: unknown) => report(onError, error));
     }
     return started;
@@ -221,27 +224,25 @@ const isLast = (chunk: unknown): boolean => ["finish", "abort"].includes(String(
 
 async function answer(
   publisher: Publisher,
-  { run, decided }: Turn,
+  run: WorkerRun,
   options: StreamChatOptions,
   produce: Produce,
 ): Promise<void> {
-  const { category, messages, parallel, hideErrors = true, onError = logError } = options;
+  const { category, messages, parallel, hideErrors = true, requireEnd = true, onError = logError } = options;
   const writer = new ChunkWriter(run, category);
   const approvals = new OpenApprovals(messages?.at(-1));
   const toolCalls = new ToolCalls();
   const errors = new ChatErrors(onError, hideErrors);
   const chunks = new Reading(async () => produce(run, { onError: errors.explain }), run.signal, isLast);
   const onFailure = (failure: unknown): void => void report(onError, failure);
-  let closing: Promise<void> | undefined; // of the approval run, once the agent has begun
-  const closeDecided = (): Promise<void> => (closing ??= closeApprovals(publisher, decided).catch(onFailure));
   let error: string | undefined;
   let internalError: string | undefined;
   let messageId: unknown;
   let text = "";
   try {
     try {
-      for await (const given of chunks) {
-        if (given.type !== "error") void closeDecided();
+      for await (const read of chunks) {
+        const given = requireEnd ? read : withoutCut(read);
         const failure = error === undefined ? failureIn(given) : undefined;
         if (failure) {
           error = report(onError, failure);
@@ -272,13 +273,7 @@ async function answer(
       internalError = textOf(thrown);
     }
   }
-  // An earlier attempt may have run the tool.
-  const leavesPending = closing === undefined && error !== undefined && run.attempt === 1 && !run.signal.aborted;
-  if (!leavesPending) await closeDecided();
-  const result = {
-    ...(typeof messageId === "string" && messageId.length <= 256 && { message: messageId }),
-    ...(leavesPending && decided && { pending_run: decided.id }),
-  };
+  const result = typeof messageId === "string" && messageId.length <= 256 ? { message: messageId } : {};
   const outcome = { error, internalError, result, text, approvals: parallel ? [] : approvals.all };
   await chunks.close(
     () => endTurn(publisher, run, outcome, { ...options, isAdvisory: !takesTurns(options) }, onFailure),

@@ -50,8 +50,6 @@ export interface TurnOptions extends Omit<RunOptions, "exclusive" | "ifNewest" |
    * decision refuses it. Default true.
    */
   readonly awaitsStop?: boolean;
-  /** Whether the caller ends `Turn.decided` itself. */
-  readonly closesLater?: boolean;
   /** Of the deltas. Default `engine`. */
   readonly category?: string | undefined;
 }
@@ -60,8 +58,6 @@ export interface Turn {
   readonly run: WorkerRun;
   /** False if the id had been started before. Then do nothing: the run is already released. */
   readonly isNew: boolean;
-  /** The approval run whose answers this turn carries out, if it is still open. End it at the first chunk. */
-  readonly decided?: StoredRun | undefined;
 }
 
 export interface TurnOutcome {
@@ -100,7 +96,6 @@ export async function startTurn(publisher: Publisher, conversation: string, opti
     after,
     input,
     decisions = [],
-    closesLater = false,
     hasStrayApproval: _stray,
     awaitsStop: _awaitsStop,
     category,
@@ -148,11 +143,11 @@ export async function startTurn(publisher: Publisher, conversation: string, opti
   }
   try {
     if (record) run.part(inputPart, { category }).write(record);
-    const [decided] = await Promise.all([
-      supersedeApprovals(publisher, conversation, { id, hasDecisions: decisions.length > 0, closesLater }),
+    await Promise.all([
+      supersedeApprovals(publisher, conversation, { id, hasDecisions: decisions.length > 0 }),
       run.part(inputPart, { category }).flush(),
     ]);
-    return { run, isNew: true, decided };
+    return { run, isNew: true };
   } catch (error) {
     await run.end({ error: "The message could not be stored." }).catch(() => {});
     throw error;

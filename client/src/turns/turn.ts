@@ -51,9 +51,6 @@ export function approvalRunOf({ result }: Pick<Run, "result">): string | undefin
   return typeof id === "string" ? id : undefined;
 }
 
-/** The id of the approval run whose decisions a turn has left pending, because it failed before its first chunk. */
-export const pendingRunOf = ({ result }: { readonly result?: unknown }): unknown => fieldsOf(result).pending_run;
-
 /** The ids in the field `approvals` of a turn's result, or of an approval run's metadata. */
 export function approvalIdsOf(holder: unknown): readonly unknown[] {
   const { approvals } = fieldsOf(holder);
@@ -67,12 +64,11 @@ export const isAnswer = ({ answer, metadata }: Question, value: unknown): boolea
     (one) => JSON.stringify(one) === JSON.stringify(value),
   );
 
-type Started = Pick<RunSummary, "id" | "attempt" | "startedAt" | "metadata"> & { readonly result?: unknown };
+type Started = Pick<RunSummary, "id" | "attempt" | "startedAt" | "metadata">;
 
 /** Whether neither a later turn nor a later attempt has superseded an approval run. */
-export const isCurrent = ({ id, metadata, startedAt }: Started, newest: Started | undefined): boolean =>
+export const isCurrent = ({ metadata, startedAt }: Started, newest: Started | undefined): boolean =>
   newest === undefined ||
-  pendingRunOf(newest) === id ||
   (metadata.turn === newest.id ? metadata.attempt === newest.attempt : startedAt > newest.startedAt);
 
 /**

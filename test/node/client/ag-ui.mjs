@@ -199,6 +199,22 @@ describe("nothing is lost", { concurrency: 4 }, () => {
     assert.equal(shown({ messages: saved }), "one|two|three|last");
   });
 
+  test("nor is a deleted thread sent back by a tab that has slept", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const device = new Device();
+    const laptop = await room.connected("alice", { socket: device.WebSocket });
+    await room.turn(laptop, "secret", text("a", "1"), finished);
+    device.sleep();
+    await server.run("conversation", "delete", room.id);
+    await room.create();
+    const refused = assert.rejects(say(laptop, "new"), { code: "turn_outdated" });
+    device.wake();
+    await Promise.race([refused, room.call(2).then(() => assert.fail("the thread was sent"), () => {})]);
+    await eventually(() => !shown(laptop).includes("secret"));
+    await room.turn(laptop, "again", finished);
+    assert.doesNotMatch(JSON.stringify(room.calls[1].request), /secret/);
+  });
+
   test("to a front end that keeps its own list", MAY_HANG, async (t) => {
     const room = await Room.create(t);
     const [stale, other] = [await room.connected(), await room.connected("bob")];

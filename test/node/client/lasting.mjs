@@ -297,26 +297,19 @@ describe("an approval during an outage of the back end", { concurrency: true }, 
     });
   }
 
-  for (const [what, act] of Object.entries({
-    stays: ({ chat }) => chat.sendMessage({ text: "next" }),
-    leaves: ({ shared }) => shared.close(),
-  })) {
-    test(`outlasts turns that fail before their first chunk, if the user ${what}`, MAY_HANG, async (t) => {
-      const room = await Room.create(t, { saves: "turn", run: { onError: () => "Failed." } });
-      room.run.controllers = [room.user("alice")];
-      const tab = await room.shared();
-      await tab.chat.sendMessage({ text: "refund" });
-      room.isDatabaseDown = true;
-      await tab.decide(true);
-      await eventually(() => tab.chat.error?.message === "Failed." && tab.chat.status === "submitted");
-      await act(tab);
-      await eventually(() => room.failures >= 2);
-      room.isDatabaseDown = false;
-      await room.converges([], refunded);
-      await eventually(async () => !(await room.states()).includes("running"));
-      assert.deepEqual([room.refunds, room.saved.map(lineOf)], [1, refunded]);
-    });
-  }
+  // The library cannot see whether the application's code has run the tool.
+  test("is shown as failed, and not repeated, if its turn fails before its first chunk", MAY_HANG, async (t) => {
+    const room = await Room.create(t, { saves: "turn", run: { onError: () => "Failed." } });
+    room.run.controllers = [room.user("alice")];
+    const tab = await room.shared();
+    await tab.chat.sendMessage({ text: "refund" });
+    room.isDatabaseDown = true;
+    await tab.decide(true);
+    await tab.shows(["refund", "refund.[refund output-error]"], "error");
+    room.isDatabaseDown = false;
+    await tab.chat.sendMessage({ text: "next" });
+    assert.deepEqual([room.failures, room.saved.map(lineOf)], [1, ["refund", "refund.[refund output-error]", "next", "next."]]);
+  });
 
   test("is not saved as denied if its turn has saved nothing", MAY_HANG, async (t) => {
     const room = await Room.create(t, { saves: "turn" });

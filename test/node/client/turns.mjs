@@ -381,12 +381,12 @@ describe("a shared chat", { concurrency: 4 }, () => {
     assert.deepEqual([error, userError, logged], ["SECRET model", "An error occurred.", [ofTool, ofModel]]);
   });
 
-  for (const [reason, state, stop] of [["stop", "completed"], ["length", "completed", "length: length"], ["interrupted", "failed"], ["error", "failed"]]) {
+  for (const [reason, state, stop, requireEnd] of [["stop", "completed"], ["interrupted", "completed", undefined, false], ["length", "completed", "length: length"], ["interrupted", "failed"], ["error", "failed"]]) {
     test(`an answer that finishes with the reason ${reason} is ${state}`, MAY_HANG, async (t) => {
       const room = await Room.create(t);
       const parts = [{ type: "text-start", id: "t" }, { type: "text-delta", id: "t", delta: "It is safe to" }, { type: "finish", finishReason: { unified: reason }, usage: { inputTokens: {}, outputTokens: {} } }];
       const model = new MockLanguageModelV3({ doStream: async () => ({ stream: ReadableStream.from(parts) }) });
-      const options = { chatId: room.id, runId: "r", messages: [], onError: () => "Cut." };
+      const options = { chatId: room.id, runId: "r", messages: [], requireEnd, onError: () => "Cut." };
       await (await streamChat(publisher, options, () => streamText({ model, prompt: "go" }).toUIMessageStream())).finished;
       const run = await (await room.plain()).runs.get("r");
       assert.deepEqual([run.state, run.parts["chat.stopped_early"]], [state, stop]);

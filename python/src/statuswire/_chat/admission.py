@@ -32,10 +32,6 @@ class TurnRequest(Claims):
     input: Object | None
     settings: Object
     began: float = field(default_factory=time.monotonic)
-    closes_later: bool = False
-    """Whether the caller ends `decided` itself, at the first chunk."""
-    decided: StoredRun | None = None
-    """Set by `start_turn`: the approval run whose answers the turn carries out, if it is still open."""
 
     @property
     def attempt(self) -> Attempt | None:
@@ -65,23 +61,12 @@ async def start_turn(session: Session, request: TurnRequest) -> Worker:
         if request.input is not None:
             worker.write(record_of({"type": "input", **request.input}), "input")
         await worker.outbox.flush()
-        request.decided = await _supersede_approvals(session, request)
+        await approvals.withdraw(session, request.conversation)
     except (StatuswireError, asyncio.CancelledError):
         with suppress(StatuswireError):
             await worker.end(error="The message could not be stored.")
         raise
     return worker
-
-
-async def _supersede_approvals(session: Session, request: TurnRequest) -> StoredRun | None:
-    """Ends the open approval run, or returns it if the caller does."""
-    asked = await approvals.newest(session, request.conversation, approvals.LABEL)
-    if asked and not asked.ended and request.closes_later and request.carries_out(asked):
-        is_decided = all(question.state != "open" for question in asked.questions.values())
-        if is_decided and approvals.has_answer(asked):
-            return asked
-    await approvals.end_without_worker(session, asked)
-    return None
 
 
 async def _start_once(session: Session, request: TurnRequest) -> Worker:

@@ -52,13 +52,10 @@ def chat(self: Session, conversation: Id, request: object, options: TurnOptions,
         has_stray_approval=any(_has_stray(step, one is last) for one in messages for step in _steps_of(one)),
         controllers=settings.get("controllers"),
         settings=settings,
-        closes_later=True,
     )
 
     async def start() -> Answer:
-        answer = _Chunks(await start_turn(self, turn), turn.controllers, last, hide_errors)
-        answer.decided = turn.decided
-        return answer
+        return _Chunks(await start_turn(self, turn), turn.controllers, last, hide_errors)
 
     return start()
 
@@ -159,8 +156,6 @@ class _Chunks(Answer):
 
     def write(self, event: Object) -> None:
         chunk = {name: value for name, value in event.items() if value is not None or name in _NULLABLE}
-        if chunk["type"] != "error":
-            self.close_decided()
         if chunk["type"] == "finish":
             self._note_reason(str(chunk.get("finishReason", "stop")))
         if self._hide_errors and chunk["type"] == "error":

@@ -10,7 +10,7 @@ from .. import _runs, _starts
 from .._arguments import random_id, run_path
 from .._conversations import unless
 from .._errors import RunCancelledError, RunEndedError, StatuswireError
-from .._json import Object, encode_exactly, fields_of, given
+from .._json import Object, encode_exactly, given
 from .._models import StoredRun, read_run
 from .._options import RunOptions, settings_of
 from .._questions import Questions, question_of
@@ -150,8 +150,6 @@ async def _ask(holder: Worker, approvals: list[Approval], turn: Worker | None) -
 
 def is_current(approvals: StoredRun, turn: StoredRun | None) -> bool:
     """Reports whether neither a later turn nor a later attempt has superseded an approval run."""
-    if turn and fields_of(turn.result).get("pending_run") == approvals.id:
-        return True
     if turn and approvals.metadata.get("turn") == turn.id:
         return approvals.metadata.get("attempt") == turn.attempt
     return turn is None or approvals.started_at > turn.started_at

@@ -1,16 +1,14 @@
 """The application's side of a chat's turn, whatever its event format."""
 
-import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Mapping
-from concurrent.futures import Future
 from contextlib import suppress
 
-from .._background import Call, submit
+from .._background import Call
 from .._errors import AgentError, BadRequestError, StatuswireError, log
 from .._failures import HIDDEN_ERROR, Failure, describe, failure_of
 from .._json import Object, fields_of
-from .._models import RunState, StoredRun
+from .._models import RunState
 from .._scope import AsyncScope, Scope, Space, SyncScope, uninterrupted
 from .._worker import Worker
 from . import approvals
@@ -28,9 +26,6 @@ class Answer(ABC):
         """What the events have reported."""
         self.incomplete: str | None = "error"
         """Why the events so far are no whole answer."""
-        self.decided: StoredRun | None = None
-        """The open approval run whose answers this turn carries out."""
-        self._closing: Future[None] | None = None  # of that run
         self._controllers = controllers
         self._ending = False
 
@@ -40,26 +35,6 @@ class Answer(ABC):
     @abstractmethod
     def open_approvals(self) -> list[approvals.Approval]:
         """Raises if the events are incomplete."""
-
-    def close_decided(self) -> None:
-        """Once the agent has begun, its decisions are no longer pending."""
-        if self.decided and not self._closing:
-            self._closing = submit(self._end_approvals(self.decided))
-
-    async def _end_approvals(self, decided: StoredRun) -> None:
-        try:
-            await approvals.end_without_worker(self.worker.session, decided)
-        except StatuswireError as error:
-            log.warning("could not end the approvals of the turn %r: %s", self.worker.run.id, error)
-
-    async def _settle_decided(self, has_failed: bool) -> None:
-        """A failure before the first chunk leaves the decisions pending. An earlier attempt may have run the tool."""
-        if self.decided and has_failed and not self._closing and self.worker.run.attempt == 1:
-            self.result["pending_run"] = self.decided.id
-            return
-        self.close_decided()
-        if self._closing:
-            await asyncio.wrap_future(self._closing)
 
     def let_stream_end(self) -> None:
         """After the last event, applications save the answer. A Stop must not interrupt that."""
@@ -86,7 +61,6 @@ class Answer(ABC):
                 if self.worker.reason and self._has_work_left():
                     self.worker.notice_cancel()
                 is_stopped = self.worker.reason or self.worker.stopped_by_cancel
-                await self._settle_decided(error is not None and not is_stopped)
                 if error is None and not is_stopped and (pending := self.open_approvals()):
                     await self._ask(pending)
             except StatuswireError as failure:
