@@ -310,21 +310,23 @@ export class TurnFollower extends Tracker {
     }
     throwIfAborted(signal);
     // An old run that is missing has expired, and stays on the page. A newer one was lost in a restore.
-    const oldest = page.runs.findLast((run) => !this.#mayOutlast(run, listed));
+    const held = all.findLastIndex((run) => this.#mayOutlast(run, listed));
+    const expiringInOrder = all.slice(held + 1);
+    const oldest = expiringInOrder.find(({ id }) => page.runs.some((run) => run.id === id));
     for (const run of this.#runs.values()) {
       if (oldest && !listed.has(run.id) && run.startedAt > oldest.startedAt) this.#runs.delete(run.id);
     }
     for (const run of loaded) this.#put(run);
     if (gap !== undefined && gap === this.#gap) {
       this.#gap = undefined;
-      this.mayHaveMissed ||= gap.after === undefined || !listed.has(gap.after);
+      this.mayHaveMissed ||= !expiringInOrder.some(({ id }) => id === gap.after);
     }
     this.#hasEarlier = shown.length > limit;
     this.isLoading = false;
     this.changed();
   }
 
-  /** A finished approval run, and the turn that asked, may still be stored when later turns have expired. */
+  /** A finished approval run and the turns before it may still be stored when later turns have expired. */
   #mayOutlast({ id, exclusive }: RunSummary, listed: ReadonlyMap<string, RunSummary>): boolean {
     const known = this.#runs.get(id);
     const asked = exclusive === approvalLabel ? id : known && approvalRunOf(known);

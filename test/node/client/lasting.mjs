@@ -171,6 +171,26 @@ describe("a chat", { concurrency: true }, () => {
     assert.deepEqual([room.saved.map(lineOf), room.refunds], [[...refunded, "two", "two.", "last", "last."], 1]);
   });
 
+  test("keeps an approved call whose turn expires before those that its approval has held", MAY_HANG, async (t) => {
+    const room = await Room.create(t, { on: brief, saves: "list" });
+    const tab = await open(room);
+    await tab.chat.sendMessage({ text: "one" });
+    await tab.chat.sendMessage({ text: "refund" });
+    const probe = await Room.create(t, { on: brief });
+    await (await open(probe)).chat.sendMessage({ text: "probe" });
+    await expiry(probe); // without the approval, the first turn would be gone too
+    await tab.decide(true);
+    await tab.shows(["one", "one.", ...refunded]);
+    const [{ id }] = (await room.publisher.listRuns(room.id)).runs;
+    await eventually(async () => !(await room.publisher.listRuns(room.id)).runs.some((run) => run.id === id));
+    await tab.chat.sendMessage({ text: "last" }); // refused while an earlier turn is the newest stored one
+    assert.deepEqual(tab.chat.messages.slice(0, 4).map(lineOf), ["one", "one.", ...refunded]);
+    await expiry(room);
+    await tab.chat.sendMessage({ text: "again" });
+    assert.deepEqual(room.saved.slice(0, 4).map(lineOf), ["one", "one.", ...refunded]);
+    assert.equal(lineOf(room.saved.at(-1)), "again.");
+  });
+
   test("that has slept and missed nothing goes on after its turns have expired", MAY_HANG, async (t) => {
     const room = await Room.create(t, { on: brief, saves: "list" });
     const laptop = await open(room);
