@@ -109,8 +109,8 @@ bench-steps: ## measure a step among 100 and among 1,000, and a cancel of 1,000 
 	go test ./app -run '^$$' -bench 'Step' -benchtime 3x
 
 .PHONY: bench-live-text
-bench-live-text: build ## compare 1,000 answers, and opening a chat of 20, with and without text=live (about 3 minutes)
-	go run ./bench/cmd capacity -statuswire $(BIN) -live-text -nodes 1 -first 1000 -max 1000 -duration 25s -budget 1s -confirm 0
+bench-live-text: build ## compare 1,000 answers, and opening a chat of 20, with and without text=live (about 2 minutes)
+	go run ./bench/cmd capacity -statuswire $(BIN) -live-text -nodes 1 -first 1000 -max 1000 -duration 15s -budget 1s -confirm 0 -full 20
 	go test ./app -run '^$$' -bench OpenChat -benchtime 20x
 
 .PHONY: bench-share

@@ -53,7 +53,7 @@ func parameterText(value any) string {
 var opaqueParameters = []string{"cursor", "kind"}
 
 // These errors depend on stored data, on settings or on another value, and are only described in words.
-var errorsBeyondSchema = []string{"unknown_category", "too_many_categories", ": there are ", "add the category workflow", "omit order", "exists and is not a step", "a random token as worker", "only a completed run has"}
+var errorsBeyondSchema = []string{"unknown_category", "too_many_categories", ": there are ", "add the category workflow", "omit order", "exists and is not a step", "a random token as worker", "needs text=live", "only a completed run has"}
 
 // Each query parameter and body field of each route takes its boundary values in turn.
 func TestServerAcceptsValuesThatOpenAPIAllows(t *testing.T) {
