@@ -15,7 +15,7 @@ export async function withClient({ address, token, conversation, run: id }, sign
   await client.close();
 }
 
-/** The manual's page. */
+/** The manual's page, with a history that still reaches an ended run after a long fault. */
 export function withNatsClient({ address, token, conversation, run: id, library }, signal, report) {
   let text = "";
   return runManualPage({
@@ -23,6 +23,7 @@ export function withNatsClient({ address, token, conversation, run: id, library 
     server: `ws://${address}`,
     conversation,
     signal,
+    changes: { "?history=200": "?history=10000" },
     token: async () => token,
     warn: (note) => report({ note }),
     showText({ run }, whole) {
