@@ -22,7 +22,7 @@ const tools = {
 
 /**
  * @param {import("ai").UIMessage[]} messages @param {AbortSignal} abortSignal
- * @param {(error: unknown) => string} onError @param {(result: import("@statuswire/client/server").FinishedAnswer<import("ai").UIMessage>) => void} saveAnswer
+ * @param {(error: unknown) => string} onError @param {(result: { messages: import("ai").UIMessage[], isAborted: boolean, finishReason?: string | undefined }) => void} saveAnswer
  */
 export async function answer(messages, abortSignal, onError, saveAnswer) {
   const instructions = "You help a shop's support team with orders. Be brief.";
