@@ -66,6 +66,7 @@ const notResumed = 409;
 const newEpoch = 205;
 
 const conversationOf = (subject: string): string | undefined => subject.split(".")[1];
+const wildcardOf = (subject: string): string => subject.replace(/[^.]+$/, "*");
 
 export class Feeds {
   readonly #pacer: Pacer;
@@ -154,7 +155,8 @@ export class Feeds {
 
   async #subscribe(wire: Wire, isMissing: (subject: string) => boolean): Promise<void> {
     const sent = new Map<string, Feed>();
-    for (const [subject, feed] of this.#feeds) {
+    // Wildcards go first. If the user leaves before the pacer lets the rest out, a return then costs no change.
+    for (const [subject, feed] of [...this.#feeds].sort(([a], [b]) => +b.endsWith("*") - +a.endsWith("*"))) {
       if (feed.unsubscribe || feed.isHeld || feed.listeners.size === 0 || !isMissing(subject)) continue;
       await this.#pacer.take();
       if (wire !== this.#wire || wire.isClosed) return;
@@ -248,18 +250,16 @@ export class Feeds {
 
   /** Whether what is published there arrives, by its own SUB or by the wildcard's. */
   #isHeard(subject: string): boolean {
-    return this.#feeds.get(subject)?.ready === true || this.#wildcardOf(subject)?.ready === true;
+    return !!(this.#feeds.get(subject)?.ready || this.#wildcardOf(subject)?.ready);
   }
 
   #wildcardOf(subject: string): Feed | undefined {
-    return this.#feeds.get(subject.replace(/[^.]+$/, "*"));
+    return this.#feeds.get(wildcardOf(subject));
   }
 
   /** Who has no SUB, as this one does. */
   #servedBy(wildcard: string): [string, Feed][] {
-    const prefix = wildcard.slice(0, -1);
-    const isServed = ([subject, feed]: [string, Feed]): boolean => subject.startsWith(prefix) && subject !== wildcard && !feed.unsubscribe;
-    return wildcard.endsWith(".*") ? [...this.#feeds].filter(isServed) : [];
+    return [...this.#feeds].filter(([subject, feed]) => wildcardOf(subject) === wildcard && subject !== wildcard && !feed.unsubscribe);
   }
 
   #lingering(): [string, Feed][] {

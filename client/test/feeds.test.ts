@@ -69,6 +69,14 @@ test("a subject is ready when the server has answered what was sent after its SU
   assert.deepEqual(ear.heard, ["ready a", "ready b"]);
 });
 
+test("a wildcard goes out before the categories that were asked for with it", async () => {
+  const { feeds, wire } = connected();
+  feeds.listen("status.c.workflow", new Ear());
+  feeds.listen("status.c.*", new Ear());
+  await settle();
+  assert.deepEqual(wire.sent, ["SUB status.c.*", "SUB status.c.workflow", "PING"]);
+});
+
 test("who comes while others are on their way is ready after the next answer, not by theirs", async () => {
   const { feeds, wire } = connected();
   const [first, second] = [new Ear(), new Ear()];
