@@ -23,6 +23,19 @@ async function eventsOf(pieces: readonly Uint8Array[]): Promise<unknown[]> {
   return events;
 }
 
+/** A writer, and the parts that it has written. */
+function newWriter() {
+  const parts: Record<string, string> = {};
+  const writer = new EventWriter(
+    {
+      part: (name) => ({ write: (text) => void (parts[name] = (parts[name] ?? "") + text), flush: async () => {} }),
+      replace: (name, text) => void (parts[name] = text),
+    },
+    undefined,
+  );
+  return { parts, writer };
+}
+
 test("server-sent events are read wherever they are cut", async () => {
   await fc.assert(
     fc.property(
@@ -103,14 +116,7 @@ test("a reader ends with the writer's text and state, however its parts lag", as
   });
   await fc.assert(
     fc.property(fc.array(step, { size: "medium" }), (steps) => {
-      const parts: Record<string, string> = {};
-      const writer = new EventWriter(
-        {
-          part: (name) => ({ write: (text) => void (parts[name] = (parts[name] ?? "") + text), flush: async () => {} }),
-          replace: (name, text) => void (parts[name] = text),
-        },
-        undefined,
-      );
+      const { parts, writer } = newWriter();
       const live = new EventReader(runOf({}));
       const written: AgentEvent[] = [{ type: "STATE_SNAPSHOT", snapshot: ["x".repeat(66_000)] }];
       const read: AgentEvent[] = [];
@@ -140,14 +146,7 @@ test("a reader ends with the writer's text and state, however its parts lag", as
 });
 
 test("drafts in custom events and patches all arrive in their places, and take little space", () => {
-  const parts: Record<string, string> = {};
-  const writer = new EventWriter(
-    {
-      part: (name) => ({ write: (text) => void (parts[name] = (parts[name] ?? "") + text), flush: async () => {} }),
-      replace: (name, text) => void (parts[name] = text),
-    },
-    undefined,
-  );
+  const { parts, writer } = newWriter();
   const live = new EventReader(runOf({}));
   const [written, read]: [AgentEvent[], AgentEvent[]] = [[], []];
   for (let index = 0; index < 1_500; index++) {

@@ -19,6 +19,17 @@ const messageOf = (chunks: readonly Chunk[]): Chunk[] => [
   ...new Map(chunks.map((chunk, index) => [subjectOf(chunk) ?? index, chunk])).values(),
 ];
 
+/** A writer, and the parts that it has written. */
+function newWriter() {
+  const parts: Record<string, string> = {};
+  const run = {
+    part: (name: string) => ({ write: (text: string) => (parts[name] = (parts[name] ?? "") + text) }),
+    replace: (name: string, text: string) => (parts[name] = text),
+  };
+  const writer = new ChunkWriter(run as unknown as WorkerRun, undefined);
+  return { parts, writer };
+}
+
 test("a reader has the latest versions whenever it reads, and they take bounded space", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const step = fc.record({
@@ -27,12 +38,7 @@ test("a reader has the latest versions whenever it reads, and they take bounded 
     reads: fc.boolean(),
   });
   const property = fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
-    const parts: Record<string, string> = {};
-    const run = {
-      part: (name: string) => ({ write: (text: string) => (parts[name] = (parts[name] ?? "") + text) }),
-      replace: (name: string, text: string) => (parts[name] = text),
-    };
-    const writer = new ChunkWriter(run as unknown as WorkerRun, undefined);
+    const { parts, writer } = newWriter();
     const reader = new ChunkReader();
     const [written, read, calls]: [Chunk[], Chunk[], number[]] = [[], [], [0, 0]];
     const compare = (): void => {
@@ -84,12 +90,7 @@ test("the SDK merges what a reader gets into the same metadata, and a draft in i
     messageMetadata: { draft: `${index}`.padEnd(10_000, "x") },
   }));
   const property = fc.asyncProperty(fc.array(step, { maxLength: 12, size: "max" }), async (steps) => {
-    const parts: Record<string, string> = {};
-    const run = {
-      part: (name: string) => ({ write: (text: string) => (parts[name] = (parts[name] ?? "") + text) }),
-      replace: (name: string, text: string) => (parts[name] = text),
-    };
-    const writer = new ChunkWriter(run as unknown as WorkerRun, undefined);
+    const { parts, writer } = newWriter();
     const reader = new ChunkReader();
     const written = [...steps.slice(0, 2), ...drafts, ...steps.slice(2)];
     const read = written.flatMap((chunk, index) => {

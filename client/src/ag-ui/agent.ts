@@ -236,7 +236,7 @@ export class StatuswireAgent extends AbstractAgent {
 
   /**
    * A front end that keeps its own list, as assistant-ui does, gets messages only from its own calls. If that list
-   * goes on where those calls ended, it lacks the turns of other tabs, and is no edit.
+   * continues where those calls ended, it lacks the turns of other tabs, and is no edit.
    */
   private dropsUnseenTurns(): boolean {
     const { delivered, messages } = this;

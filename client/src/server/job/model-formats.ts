@@ -32,7 +32,7 @@ export const formats: readonly Format[] = [
 
 const anthropicError =
   /^(api|authentication|billing|invalid_request|not_found|overloaded|permission|rate_limit|timeout)_error$/;
-/** A citation begins a new text block inside a sentence, and a fallback model goes on where the first one stopped. */
+/** A citation begins a new text block inside a sentence, and a fallback model continues where the first one stopped. */
 const blocksInsideMessage = new Set<unknown>(["text", "fallback"]);
 const bedrockError = /^(internalServer|modelStreamError|validation|throttling|serviceUnavailable)Exception$/;
 

@@ -29,7 +29,7 @@ _ANTHROPIC_TYPE = re.compile("message_(start|delta|stop)|content_block_(start|de
 _ANTHROPIC_ERROR = re.compile(
     "(api|authentication|billing|invalid_request|not_found|overloaded|permission|rate_limit|timeout)_error"
 )
-# A citation begins a new text block inside a sentence, and a fallback model goes on where the first one stopped.
+# A citation begins a new text block inside a sentence, and a fallback model continues where the first one stopped.
 _BLOCKS_INSIDE_MESSAGE = ("text", "fallback")
 _BEDROCK_ERRORS = ("internalServer", "modelStreamError", "validation", "throttling", "serviceUnavailable")
 
